@@ -179,7 +179,7 @@ func (b *bundler) messages(n *notice) (ops []fsm.Op) {
 	return ops
 }
 
-// collectEnd returns until when a new message collects events; zero if it is sent at once. While a gateway is down, each new message
+// collectEnd returns until when a new message collects events; zero if it is sent at once. While a channel is down, each new message
 // collects for longer, so that fewer and fewer are created.
 func (b *bundler) collectEnd(key [2]string, medium string) time.Time {
 	switch {

@@ -39,14 +39,14 @@ type ownMessage struct {
 	done bool // it was sent, or refused for good
 }
 
-// askCanSend asks a node whether it can tell people: it needs the seal key for the passwords of gateways, and drained nodes are not used
+// askCanSend asks a node whether it can tell people: it needs the seal key for the passwords of channels, and drained nodes are not used
 // for this.
 const askCanSend fsm.Question[struct{}, bool] = "notify_can_send"
 
 // CanSend answers askCanSend.
 func (a *alone) CanSend(context.Context, struct{}) *bool {
 	n, known := a.node.View().Node(a.node.ID)
-	_, err := a.node.Secrets.Seal(sealGateway, a.node.ID, nil)
+	_, err := a.node.Secrets.Seal(sealChannel, a.node.ID, nil)
 	return new(known && n.State != fsm.NodeDrained && err == nil)
 }
 

@@ -18,12 +18,12 @@ func routes() []api.Route {
 	const admin = api.ScopeAdmin
 	return []api.Route{
 		api.Get("/v1/notify", "notify-setup", "Show the channels, recipients and rules of notifications", api.ScopeOperator, setup),
-		api.Put("/v1/notify/gateways/{id}", "put-notify-gateway", "Set a channel for e-mail or SMS", admin, kindGateway.Name(),
-			checkGateway, wire.CodeTooMany).WithSecrets(),
+		api.Put("/v1/notify/gateways/{id}", "put-notify-gateway", "Set a channel for e-mail or SMS", admin, kindChannel.Name(),
+			checkChannel, wire.CodeTooMany).WithSecrets(),
 		api.Put("/v1/notify/recipients/{id}", "put-notify-recipient", "Set a recipient of notifications", admin, kindRecipient.Name(),
 			checkRecipient, wire.CodeTooMany, wire.CodeConflict).WithSecrets(),
 		api.Put("/v1/notify/rules/{id}", "put-notify-rule", "Set a rule: which recipients get notifications about which events", admin, kindRule.Name(), checkRule, wire.CodeTooMany),
-		remove("/v1/notify/gateways/{id}", "delete-notify-gateway", "Delete a channel", kindGateway.Name()),
+		remove("/v1/notify/gateways/{id}", "delete-notify-gateway", "Delete a channel", kindChannel.Name()),
 		remove("/v1/notify/recipients/{id}", "delete-notify-recipient", "Delete a recipient that no rule names", kindRecipient.Name()),
 		remove("/v1/notify/rules/{id}", "delete-notify-rule", "Delete a rule", kindRule.Name()),
 		api.Get("/v1/notify/messages", "list-notify-messages", "List sent, waiting and failed notifications, the newest first",
@@ -51,7 +51,7 @@ type Setup struct {
 	Revisions map[string]uint64 `json:"revisions,omitempty" doc:"For If-Match: the revision of each object, by its path below /v1/notify, such as rules/night"`
 }
 
-// NamedGateway is a gateway with its id.
+// NamedGateway is a channel with its id.
 type NamedGateway struct {
 	ID string `json:"id"`
 	Gateway
@@ -73,13 +73,13 @@ type NamedRule struct {
 func setup(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[Setup], error) {
 	out := Setup{Gateways: []NamedGateway{}, Recipients: []NamedRecipient{}, Rules: []NamedRule{}, Revisions: map[string]uint64{}}
 	view := f.View() // values and revisions must come from the same state
-	kindByPath := map[string]string{"gateways/": kindGateway.Name(), "recipients/": kindRecipient.Name(), "rules/": kindRule.Name()}
+	kindByPath := map[string]string{"gateways/": kindChannel.Name(), "recipients/": kindRecipient.Name(), "rules/": kindRule.Name()}
 	for path, kind := range kindByPath {
 		for o := range view.Objects(kind) {
 			out.Revisions[path+o.ID] = o.Revision
 		}
 	}
-	for o, g := range kindGateway.All(view) {
+	for o, g := range kindChannel.All(view) {
 		if g.URL = feature.ShowAddress(g.URL); g.Body != "" { // earlier versions stored secrets in the URL and the body unencrypted
 			g.Body = feature.Hidden
 		}

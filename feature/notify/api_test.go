@@ -100,7 +100,7 @@ func TestAddressesAreTakenAsTheyAreCopied(t *testing.T) {
 
 func TestTheNumberOfObjectsIsLimited(t *testing.T) {
 	b := newBed(t)
-	for i := range maxGateways {
+	for i := range maxChannels {
 		b.set(fmt.Sprint("gateways/g", i), Gateway{URL: "smtp://mail.example.com", From: "a@example.com"})
 	}
 	if status, text := b.call(http.MethodPut, "/v1/notify/gateways/more",
@@ -132,8 +132,8 @@ func TestARefusalRepeatsNoSecret(t *testing.T) {
 func TestOldSecretsAreNotShown(t *testing.T) {
 	b := newBed(t)
 	const body = "password=canary&to={to}&text={text}"
-	b.Apply(fsmtest.PutObject(kindGateway.Name(), "sms", Gateway{URL: "https://sms.example.com/canary0123456789/send", Body: body}, 0))
-	b.Apply(fsmtest.PutObject(kindGateway.Name(), "smpp", Gateway{URL: "smpp://smsc.example.com"}, 0))
+	b.Apply(fsmtest.PutObject(kindChannel.Name(), "sms", Gateway{URL: "https://sms.example.com/canary0123456789/send", Body: body}, 0))
+	b.Apply(fsmtest.PutObject(kindChannel.Name(), "smpp", Gateway{URL: "smpp://smsc.example.com"}, 0))
 	chat := Recipient{Channel: channel.Webhook, Address: "https://chat.example.com/hooks/canary0123456789"}
 	b.Apply(fsmtest.PutObject(kindRecipient.Name(), "chat", chat, 0))
 	_, text := b.call(http.MethodGet, "/v1/notify", nil)
@@ -143,14 +143,14 @@ func TestOldSecretsAreNotShown(t *testing.T) {
 	b.set("gateways/sms", Gateway{URL: "https://sms.example.com/xxxxx/send", Body: "xxxxx"})
 	b.set("gateways/smpp", Gateway{URL: "smpp://smsc.example.com", From: "Palisade"})
 	b.set("recipients/chat", Recipient{Channel: channel.Webhook, Address: "https://chat.example.com/hooks/xxxxx", Secret: testSecret})
-	for _, kind := range []string{kindGateway.Name(), kindRecipient.Name()} {
+	for _, kind := range []string{kindChannel.Name(), kindRecipient.Name()} {
 		for o := range b.View().Objects(kind) {
 			if strings.Contains(o.Data, "canary") {
 				t.Errorf("%s is still in clear: %s", o.ID, o.Data)
 			}
 		}
 	}
-	g, _ := fsmtest.GetObject[sealedGateway](b.View(), kindGateway.Name(), "sms")
+	g, _ := fsmtest.GetObject[sealedChannel](b.View(), kindChannel.Name(), "sms")
 	u, err := parse(b.node.Secrets, "sms", &g)
 	whole, _ := g.body(b.node.Secrets, "sms")
 	if err != nil || u.String() != "https://sms.example.com/canary0123456789/send" || whole != body {
@@ -162,7 +162,7 @@ func TestOldSecretsAreNotShown(t *testing.T) {
 	b.set("gateways/new", Gateway{URL: "smpp://smsc.example.com"})
 	b.set("gateways/plain", Gateway{URL: "smpp://smsc.example.com", Plain: true})
 	for id, want := range map[string]bool{"smpp": true, "new": false, "plain": true} {
-		if g, _ := fsmtest.GetObject[sealedGateway](b.View(), kindGateway.Name(), id); g.plain() != want {
+		if g, _ := fsmtest.GetObject[sealedChannel](b.View(), kindChannel.Name(), id); g.plain() != want {
 			t.Errorf("%s may be called over foreign networks without encryption: %v", id, g.plain())
 		}
 	}
@@ -196,9 +196,9 @@ func TestSecretsAreSealed(t *testing.T) {
 	// An object that is written back as the API shows it keeps its secrets.
 	b.set("gateways/sms", Gateway{URL: "https://sms.example.com/send?xxxxx", Expect: "OK"})
 	b.set("recipients/billing", Recipient{Channel: channel.Webhook, Address: "https://x:xxxxx@example.com/?xxxxx", Language: "ru"})
-	g, _ := fsmtest.GetObject[sealedGateway](b.View(), kindGateway.Name(), "sms")
+	g, _ := fsmtest.GetObject[sealedChannel](b.View(), kindChannel.Name(), "sms")
 	r, _ := fsmtest.GetObject[sealedRecipient](b.View(), kindRecipient.Name(), "billing")
-	if u, err := feature.OpenURL(b.node.Secrets, sealGateway, "sms", g.url()); u != whole || err != nil || g.Expect != "OK" {
+	if u, err := feature.OpenURL(b.node.Secrets, sealChannel, "sms", g.url()); u != whole || err != nil || g.Expect != "OK" {
 		t.Errorf("the gateway is %q, %v, %+v", u, err, g)
 	}
 	if u, err := feature.OpenURL(b.node.Secrets, sealAddress, "billing", r.url()); u != "https://x:canary3@example.com/?canary4" ||
@@ -212,7 +212,7 @@ func TestSecretsAreSealed(t *testing.T) {
 	// The same is true of a body, which the API hides as a whole.
 	b.set("gateways/sms", Gateway{URL: "https://sms.example.com/send?xxxxx", Body: `{"login":"canary5","to":"{to}","text":"{text}"}`})
 	b.set("gateways/sms", Gateway{URL: "https://sms.example.com/send?xxxxx", Body: "xxxxx", Expect: "OK"})
-	g, _ = fsmtest.GetObject[sealedGateway](b.View(), kindGateway.Name(), "sms")
+	g, _ = fsmtest.GetObject[sealedChannel](b.View(), kindChannel.Name(), "sms")
 	body, err := g.body(b.node.Secrets, "sms")
 	if !strings.Contains(body, "canary5") || err != nil || g.Body != feature.Hidden || g.Expect != "OK" {
 		t.Errorf("the body is %q, %v, %+v", body, err, g)

@@ -25,7 +25,7 @@ func checkBearer(g *Gateway, u *url.URL) error {
 
 // bearerToken seals a channel's token. A stored one is kept only for the same server. Otherwise an admin who does not know it could have
 // it sent elsewhere.
-func (s *screener) bearerToken(id string, g, previous *sealedGateway) (refused string, err error) {
+func (s *screener) bearerToken(id string, g, previous *sealedChannel) (refused string, err error) {
 	switch g.Bearer {
 	case "":
 	case feature.Hidden:
@@ -41,7 +41,7 @@ func (s *screener) bearerToken(id string, g, previous *sealedGateway) (refused s
 }
 
 // bearer returns the token of a channel, or "" if it has none.
-func (g *sealedGateway) bearer(s feature.Secrets, id string) (string, error) {
+func (g *sealedChannel) bearer(s feature.Secrets, id string) (string, error) {
 	if g.SealedBearer == nil {
 		return "", nil
 	}

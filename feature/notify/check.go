@@ -22,7 +22,7 @@ import (
 
 // Limits of the numbers of objects.
 const (
-	maxGateways   = 20
+	maxChannels   = 20
 	maxRecipients = 200
 	maxRules      = 200
 )
@@ -41,8 +41,8 @@ func room(f api.Fleet, kind, id string, limit int) error {
 	return nil
 }
 
-// checkGateway checks the body of a request. A secret in it may be xxxxx, as the API shows secrets: then the stored secret stays.
-func checkGateway(f api.Fleet, id string, g *Gateway) (object string, err error) {
+// checkChannel checks the body of a request. A secret in it may be xxxxx, as the API shows secrets: then the stored secret stays.
+func checkChannel(f api.Fleet, id string, g *Gateway) (object string, err error) {
 	u, err := url.Parse(g.URL)
 	if err != nil || u.Host == "" || channel.ChannelOf(u.Scheme) == "" {
 		return "", api.RefuseField("body.url", nil,
@@ -82,7 +82,7 @@ func checkGateway(f api.Fleet, id string, g *Gateway) (object string, err error)
 	if err := checkOAuth(g, u); err != nil {
 		return "", err
 	}
-	return id, room(f, kindGateway.Name(), id, maxGateways)
+	return id, room(f, kindChannel.Name(), id, maxChannels)
 }
 
 func isMail(s string) bool {

@@ -24,7 +24,7 @@ type commands struct {
 }
 
 type notifyCmd struct {
-	Channels   gatewayCmd            `cmd:"" help:"Channels for e-mail and SMS."`
+	Channels   channelCmd            `cmd:"" help:"Channels for e-mail and SMS."`
 	Recipients recipientCmd          `cmd:"" aliases:"recipient" help:"People, chats and programs that get notifications."`
 	Rules      ruleCmd               `cmd:"" aliases:"rule" help:"Which recipients get notifications about which events, and when."`
 	Customers  customermail.Commands `cmd:"" help:"Mails to all customers, in your name and their language."`
@@ -34,16 +34,16 @@ type notifyCmd struct {
 	Test       testCmd               `cmd:"" several:"" help:"Send a test notification to a recipient and show what the channel answered."`
 }
 
-type gatewayCmd struct {
-	Ls   gatewayLsCmd  `cmd:"" aliases:"list" default:"1" list:"" help:"List the channels."`
-	Set  gatewaySetCmd `cmd:"" help:"Add a channel, or replace it."`
-	Edit gatewaySetCmd `cmd:"" edits:"set" help:"Change only the named options of a channel."`
-	Rm   gatewayRmCmd  `cmd:"" aliases:"remove" several:"" help:"Delete a channel."`
+type channelCmd struct {
+	Ls   channelLsCmd  `cmd:"" aliases:"list" default:"1" list:"" help:"List the channels."`
+	Set  channelSetCmd `cmd:"" help:"Add a channel, or replace it."`
+	Edit channelSetCmd `cmd:"" edits:"set" help:"Change only the named options of a channel."`
+	Rm   channelRmCmd  `cmd:"" aliases:"remove" several:"" help:"Delete a channel."`
 }
 
-type gatewayLsCmd struct{}
+type channelLsCmd struct{}
 
-func (*gatewayLsCmd) Run(ctx context.Context, t console.Terminal) error {
+func (*channelLsCmd) Run(ctx context.Context, t console.Terminal) error {
 	var all Setup
 	if err := t.Get(ctx, "/v1/notify", nil, &all); err != nil {
 		return err
@@ -53,12 +53,12 @@ func (*gatewayLsCmd) Run(ctx context.Context, t console.Terminal) error {
 	}
 	var rows [][]string
 	for _, g := range all.Gateways {
-		rows = append(rows, []string{g.ID, g.channel(), g.URL, g.From})
+		rows = append(rows, []string{g.ID, g.medium(), g.URL, g.From})
 	}
 	return t.PrintTable([]string{"NAME", "FOR", "URL", "FROM"}, rows)
 }
 
-type gatewaySetCmd struct {
+type channelSetCmd struct {
 	Name     string `arg:"" help:"Name of your choice. Several channels for e-mail, or for SMS, are tried in the order of their names."`
 	URL      string `arg:"" optional:"" edit:"url" help:"smtp://HOST, smtps://HOST, smpp://HOST, https://HOST/PATH or gammu://NODE. If it has a password or a key, use --url-file."`
 	URLFile  string `placeholder:"FILE" noreset:"" help:"File with the URL, because others on the machine can read command lines; - is standard input."`
@@ -73,7 +73,7 @@ type gatewaySetCmd struct {
 	MaxConnections int    `placeholder:"N" help:"For a mail server or an HTTP channel: how many notifications are sent at once; 3 if not given."`
 }
 
-func (c *gatewaySetCmd) Run(ctx context.Context, t console.Terminal) error {
+func (c *channelSetCmd) Run(ctx context.Context, t console.Terminal) error {
 	missing := c.URL == "" && c.URLFile == "" && !edit.Partial(t)
 	if missing || c.URL != "" && c.URLFile != "" {
 		return errors.New("give either a URL or --url-file")
@@ -106,14 +106,14 @@ func (c *gatewaySetCmd) Run(ctx context.Context, t console.Terminal) error {
 			return err
 		}
 	}
-	return saveGateway(ctx, t, c.Name, g)
+	return saveChannel(ctx, t, c.Name, g)
 }
 
-type gatewayRmCmd struct {
+type channelRmCmd struct {
 	Name string `arg:"" help:"Channel."`
 }
 
-func (c *gatewayRmCmd) Run(ctx context.Context, t console.Terminal) error {
+func (c *channelRmCmd) Run(ctx context.Context, t console.Terminal) error {
 	return t.Send(ctx, http.MethodDelete, routeOf("gateways", c.Name), nil, nil)
 }
 

@@ -32,7 +32,7 @@ func setupObject[T any](ctx context.Context, t console.Terminal, collection, id 
 	}
 }
 
-func saveGateway(ctx context.Context, t console.Terminal, id string, request Gateway) error {
+func saveChannel(ctx context.Context, t console.Terminal, id string, request Gateway) error {
 	return edit.Save(ctx, t, setupObject(ctx, t, "gateways", id, func(all *Setup) *edit.Stored[Gateway] {
 		for _, g := range all.Gateways {
 			if g.ID == id {

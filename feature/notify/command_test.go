@@ -105,7 +105,7 @@ func TestSecretsComeFromFiles(t *testing.T) {
 	if err := hook.Run(t.Context(), to); err == nil {
 		t.Error("two addresses were taken")
 	}
-	sms := gatewaySetCmd{Name: "sms", URL: "https://sms.example.com", BodyFile: file("body", body+"\n")}
+	sms := channelSetCmd{Name: "sms", URL: "https://sms.example.com", BodyFile: file("body", body+"\n")}
 	if err := sms.Run(t.Context(), to); err != nil || to.sent != any(Gateway{URL: sms.URL, Body: body}) {
 		t.Errorf("%+v, %v", to.sent, err)
 	}

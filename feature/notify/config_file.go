@@ -11,7 +11,7 @@ import (
 
 var (
 	_ = objects.Configure(objects.Section{
-		Name: "channels", Order: 80, Kind: &kindGateway.Info, Put: "put-notify-gateway", Delete: "delete-notify-gateway",
+		Name: "channels", Order: 80, Kind: &kindChannel.Info, Put: "put-notify-gateway", Delete: "delete-notify-gateway",
 		Describe: describeChannelEntry,
 	})
 	_ = objects.Configure(objects.Section{
@@ -26,7 +26,7 @@ var (
 
 // describeChannelEntry masks the secrets that earlier versions stored unencrypted.
 func describeChannelEntry(_ *fsm.View, o *fsm.Object, e *objects.Entry) {
-	g, _ := kindGateway.Decode(o)
+	g, _ := kindChannel.Decode(o)
 	g.URL = feature.ShowAddress(g.URL)
 	if g.Body != "" {
 		g.Body = feature.Hidden

@@ -22,7 +22,7 @@ const defaultConnections = 3
 
 // connectionLimit returns how many messages a channel may send at once. It is 0 for SMPP and phones, which have their own queues.
 func (g *Gateway) connectionLimit() int {
-	if g.channel() != channel.Email && !strings.HasPrefix(g.URL, "http") {
+	if g.medium() != channel.Email && !strings.HasPrefix(g.URL, "http") {
 		return 0
 	}
 	return cmp.Or(g.MaxConnections, defaultConnections)
@@ -43,7 +43,7 @@ func (c *channelStates) get(view *fsm.View, channel *fsm.Object) *channelState {
 		c.byID = map[string]*channelState{}
 	}
 	for other := range c.byID {
-		if _, exists := kindGateway.Object(view, other); !exists {
+		if _, exists := kindChannel.Object(view, other); !exists {
 			delete(c.byID, other)
 		}
 	}

@@ -99,7 +99,7 @@ func (s *sender) customerProblem(view *fsm.View, now time.Time) string {
 // describeCustomerChannel returns a remark in parentheses about the first of the customers' channels that is paused or slowed, or "".
 func (s *sender) describeCustomerChannel(view *fsm.View, now time.Time) (remark string, stopped bool) {
 	settings, _ := customermail.Settings(view)
-	for o := range kindGateway.Objects(view) {
+	for o := range kindChannel.Objects(view) {
 		if settings.Channel != "" && o.ID != settings.Channel {
 			continue
 		}

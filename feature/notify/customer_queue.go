@@ -60,8 +60,8 @@ func (w *customerWindow) record(err error) {
 }
 
 func mailChannels(view *fsm.View) (names []string) {
-	for o, g := range kindGateway.All(view) {
-		if g.channel() == channel.Email {
+	for o, g := range kindChannel.All(view) {
+		if g.medium() == channel.Email {
 			names = append(names, o.ID)
 		}
 	}
@@ -134,7 +134,7 @@ func (s *sender) deliverToCustomer(ctx context.Context, id string, first bool) (
 		ID: id, At: m.Created, To: address, Subject: mail.Subject, Text: mail.Text,
 		From: mail.From, FromName: mail.FromName, ReplyTo: mail.ReplyTo, Bulk: true,
 	}
-	result, err := s.sendThroughGateways(ctx, letter, gatewayChoice{channel: channel.Email, only: settings.Channel, first: first})
+	result, err := s.sendThroughChannels(ctx, letter, channelChoice{medium: channel.Email, only: settings.Channel, first: first})
 	result.answer = withoutAddress(result.answer, address)
 	if refusal, ok := errors.AsType[*channel.RefusedError](err); ok {
 		refusal.Answer = withoutAddress(refusal.Answer, address)

@@ -14,8 +14,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// delivery says which gateway took a message, and what it answered.
-type delivery struct{ subject, gateway, answer string }
+// delivery says which channel took a message, and what it answered.
+type delivery struct{ subject, channel, answer string }
 
 // way is a channel to a recipient. It hides the channel's secrets in the answers of servers, because people read these answers.
 type way struct {
@@ -54,47 +54,47 @@ func (s *sender) deliver(ctx context.Context, id string, m *Message, first bool)
 			letter.Document, err = json.Marshal(Document{Type: m.Topic, Timestamp: m.Created, Count: m.Count, Events: m.Events})
 		}
 		if err == nil {
-			result.gateway = way.name
+			result.channel = way.name
 			result.answer, err = way.send(ctx, letter)
 		}
 		return result, err
 	}
 	letter.Bulk = slices.ContainsFunc(m.Events, func(e Occurrence) bool { return e.ToOwner })
-	return s.sendThroughGateways(ctx, letter, gatewayChoice{channel: to.Channel, first: first, test: m.Topic == test})
+	return s.sendThroughChannels(ctx, letter, channelChoice{medium: to.Channel, first: first, test: m.Topic == test})
 }
 
-// gatewayChoice says which gateways may take a message.
-type gatewayChoice struct {
-	channel string
-	only    string // the id of one gateway; "" for all of the channel
-	first   bool   // messages to this recipient have not failed before
-	test    bool
+// channelChoice says which channels may take a message.
+type channelChoice struct {
+	medium string
+	only   string // the id of one channel; "" for all of the medium
+	first  bool   // messages to this recipient have not failed before
+	test   bool
 }
 
-// attempt describes a message to a channel. An alert that has no other gateway gets one early attempt during a pause, because that may be
+// attempt describes a message to a channel. An alert that has no other channel gets one early attempt during a pause, because that may be
 // long and its cause gone.
-func (c gatewayChoice) attempt(view *fsm.View, bulk bool) attempt {
-	early := c.first && !bulk && !several(view, c.channel)
+func (c channelChoice) attempt(view *fsm.View, bulk bool) attempt {
+	early := c.first && !bulk && !several(view, c.medium)
 	return attempt{bulk: bulk, first: c.first, test: c.test, early: early, hurry: c.hurries(view)}
 }
 
-// hurries reports whether a slow mail server gets less time, because this is the first attempt and another gateway can take the message.
-func (c gatewayChoice) hurries(view *fsm.View) bool {
-	return c.first && c.only == "" && several(view, c.channel)
+// hurries reports whether a slow mail server gets less time, because this is the first attempt and another channel can take the message.
+func (c channelChoice) hurries(view *fsm.View) bool {
+	return c.first && c.only == "" && several(view, c.medium)
 }
 
-// sendThroughGateways tries gateways in the order of their names until one takes the message. If there are several, a slow mail server
+// sendThroughChannels tries channels in the order of their names until one takes the message. If there are several, a slow mail server
 // delays the first attempt only briefly.
-func (s *sender) sendThroughGateways(ctx context.Context, letter channel.Message, choice gatewayChoice) (delivery, error) {
+func (s *sender) sendThroughChannels(ctx context.Context, letter channel.Message, choice channelChoice) (delivery, error) {
 	view, result := s.node.View(), delivery{subject: letter.Subject}
 	var failures []error
-	for o, g := range kindSealedGateway.All(view) {
-		if g.channel() != choice.channel || choice.only != "" && o.ID != choice.only {
+	for o, g := range kindSealedChannel.All(view) {
+		if g.medium() != choice.medium || choice.only != "" && o.ID != choice.only {
 			continue
 		}
 		way, err := s.wayThrough(ctx, o, &g, choice.attempt(view, letter.Bulk))
 		if err == nil {
-			result.gateway = way.name
+			result.channel = way.name
 			result.answer, err = way.send(ctx, letter)
 		}
 		if err == nil {
@@ -102,7 +102,7 @@ func (s *sender) sendThroughGateways(ctx context.Context, letter channel.Message
 		}
 		err = fmt.Errorf("%s: %w", o.ID, err)
 		if refusal, ok := errors.AsType[*channel.RefusedError](err); ok && refusal.Reaction == channel.Ask {
-			return delivery{}, err // another gateway could send it a second time
+			return delivery{}, err // another channel could send it a second time
 		}
 		failures = append(failures, err)
 		if held := asHeld(err); letter.Bulk && held != nil && held.limited {
@@ -113,7 +113,7 @@ func (s *sender) sendThroughGateways(ctx context.Context, letter channel.Message
 		return delivery{}, fmt.Errorf("the channel %s is gone: an admin has to choose another one", choice.only)
 	}
 	if failures == nil {
-		return delivery{}, fmt.Errorf("no channel sends %s: an admin has to add one", choice.channel)
+		return delivery{}, fmt.Errorf("no channel sends %s: an admin has to add one", choice.medium)
 	}
 	return delivery{}, combine(failures)
 }

@@ -15,7 +15,7 @@ import (
 // dependencies returns the servers through which notifications reach staff. Those with sealed addresses are known only on voters.
 func dependencies(n *feature.Node, cfg *Config) (all []dependency.Server) {
 	view := n.View()
-	for o, g := range kindSealedGateway.All(view) {
+	for o, g := range kindSealedChannel.All(view) {
 		if u, err := parse(n.Secrets, o.ID, &g); err == nil && u.Scheme != "gammu" {
 			all = append(all, dependency.At("a notification channel", u.Hostname()))
 		}

@@ -17,7 +17,7 @@ func asHeld(err error) *heldError {
 	return nil
 }
 
-// combine turns the failures of all gateways into the message's error, whose type says when to try again.
+// combine turns the failures of all channels into the message's error, whose type says when to try again.
 func combine(failures []error) error {
 	answer := errors.Join(failures...).Error()
 	held := &heldError{reason: answer}
@@ -50,7 +50,7 @@ func combine(failures []error) error {
 	case refusals:
 		return refused
 	}
-	return later // a gateway that has not refused the message may take it later
+	return later // a channel that has not refused the message may take it later
 }
 
 // lastAnswer returns the text that is stored with a message that is given up.

@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/feature/notify/channel"
 )
 
-// secretTexts are the secrets of a gateway or webhook. They are removed from the answers of servers, because people read these and the
+// secretTexts are the secrets of a channel or webhook. They are removed from the answers of servers, because people read these and the
 // state stores them.
 type secretTexts []string
 

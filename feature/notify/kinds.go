@@ -9,7 +9,7 @@ import (
 var private = objects.Access{Private: true}
 
 var (
-	kindGateway   = objects.Declare(objects.Spec[Gateway]{Name: "notify-gateway", Feature: "notify", Access: private})
+	kindChannel   = objects.Declare(objects.Spec[Gateway]{Name: "notify-gateway", Feature: "notify", Access: private})
 	kindRecipient = objects.Extend[Recipient](shared.Recipients)
 	kindRule      = objects.Extend[Rule](shared.NotifyRules)
 	kindMessage   = objects.Extend[Message](shared.Notifications)
@@ -17,7 +17,7 @@ var (
 	kindCustomerMessage = objects.Extend[customerMessage](kindMessage)
 
 	// The same objects with their sealed secrets, which the API never returns.
-	kindSealedGateway   = objects.Extend[sealedGateway](kindGateway)
+	kindSealedChannel   = objects.Extend[sealedChannel](kindChannel)
 	kindSealedRecipient = objects.Extend[sealedRecipient](kindRecipient)
 
 	// kindProgress has one object, which says how far the leader has decided.

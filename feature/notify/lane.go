@@ -13,7 +13,7 @@ import (
 )
 
 // lane has the state of sending to one recipient. The messages to one recipient are sent one after the other, those to different recipients
-// at the same time, so that a slow gateway delays nobody else.
+// at the same time, so that a slow channel delays nobody else.
 type lane struct {
 	delay // after a failure that concerns all messages
 
@@ -108,7 +108,7 @@ func (m *Message) about() (out []string) {
 	return out
 }
 
-// send sends messages to one recipient until the gateway fails. If only one message is refused, only those about the same VM, target
+// send sends messages to one recipient until the channel fails. If only one message is refused, only those about the same VM, target
 // or node wait for it.
 func (s *sender) send(ctx context.Context, l *lane, messages []stored) {
 	longer, cancel := outlast(context.WithValue(ctx, stopKey{}, ctx.Done()), gracePeriod)

@@ -20,7 +20,7 @@ import (
 
 // Config is the section [notify] of the config file.
 type Config struct {
-	// Allow lists non-public networks in which any gateway or webhook may be.
+	// Allow lists non-public networks in which any channel or webhook may be.
 	Allow []configtype.Network `toml:"allow"`
 	// PhoneDir is the folder of gammu-smsd's files service on a node with a phone.
 	PhoneDir string `toml:"phone_dir"`
@@ -94,7 +94,7 @@ func New() feature.Feature {
 				Look:   h.problem,
 			}},
 			Routes: append(routes(), customermail.Routes(mailChannels)...),
-			Screen: (&screener{n}).screen, Screened: []string{kindGateway.Name(), kindRecipient.Name()},
+			Screen: (&screener{n}).screen, Screened: []string{kindChannel.Name(), kindRecipient.Name()},
 		}
 	}}
 }

@@ -46,7 +46,7 @@ func (g *Gateway) mailbox() string {
 
 // oauthCredentials seals a channel's credentials. Stored ones are kept only for the same server and mailbox. Otherwise an admin who does
 // not know them could have a token sent to another server, or use a colleague's mailbox.
-func (s *screener) oauthCredentials(id string, g, previous *sealedGateway) (refused string, err error) {
+func (s *screener) oauthCredentials(id string, g, previous *sealedChannel) (refused string, err error) {
 	switch g.OAuth {
 	case "":
 	case feature.Hidden:
@@ -62,7 +62,7 @@ func (s *screener) oauthCredentials(id string, g, previous *sealedGateway) (refu
 }
 
 // withOAuth returns a channel that logs in to a mail server with the OAuth credentials of g.
-func (s *sender) withOAuth(o *fsm.Object, g *sealedGateway, server email.Server) (channel.Channel, error) {
+func (s *sender) withOAuth(o *fsm.Object, g *sealedChannel, server email.Server) (channel.Channel, error) {
 	text, err := s.node.Secrets.Open(sealOAuth, o.ID, g.SealedOAuth)
 	if err != nil {
 		return nil, fmt.Errorf("the sealed OAuth credentials can't be opened (set the channel again): %w", err)

@@ -45,15 +45,15 @@ type Rule struct {
 	Generation int `json:"generation,omitempty" doc:"Which kinds of incidents existed when it was set: incident and incident_over mean only those. It is ignored in requests"`
 }
 
-// sealedGateway and sealedRecipient are the objects as the state stores them. The fields whose names begin with Sealed have the encrypted
+// sealedChannel and sealedRecipient are the objects as the state stores them. The fields whose names begin with Sealed have the encrypted
 // secrets; the embedded Gateway or Recipient is without them.
-type sealedGateway struct {
+type sealedChannel struct {
 	Gateway
 	Sealed       []byte `json:"sealed,omitempty"` // the whole URL
 	SealedBody   []byte `json:"sealed_body,omitempty"`
 	SealedOAuth  []byte `json:"sealed_oauth,omitempty"`
 	SealedBearer []byte `json:"sealed_bearer,omitempty"`
-	// Asked says that the URL was set by a build that knows Plain. A gateway from an older build is called as if Plain were set.
+	// Asked says that the URL was set by a build that knows Plain. A channel from an older build is called as if Plain were set.
 	Asked bool `json:"asked,omitempty"`
 }
 
@@ -63,18 +63,18 @@ type sealedRecipient struct {
 	SealedSecret []byte `json:"sealed_secret,omitempty"`
 }
 
-// channel returns the channel for which the gateway takes messages.
-func (g *Gateway) channel() string {
+// medium returns whether the channel takes e-mail or SMS.
+func (g *Gateway) medium() string {
 	scheme, _, _ := strings.Cut(g.URL, ":")
 	return channel.ChannelOf(scheme)
 }
 
-func (g *sealedGateway) url() feature.SecretURL {
+func (g *sealedChannel) url() feature.SecretURL {
 	return feature.SecretURL{Shown: g.URL, Sealed: string(g.Sealed)}
 }
 
-// plain reports whether the gateway may be called without encryption over foreign networks.
-func (g *sealedGateway) plain() bool { return g.Plain || !g.Asked }
+// plain reports whether the channel may be called without encryption over foreign networks.
+func (g *sealedChannel) plain() bool { return g.Plain || !g.Asked }
 
 func (r *sealedRecipient) url() feature.SecretURL {
 	return feature.SecretURL{Shown: r.Address, Sealed: string(r.Sealed)}

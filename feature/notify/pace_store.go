@@ -34,7 +34,7 @@ func (c *channelState) storedPace() storedPace {
 // loadPaces takes over the paces of the previous leader.
 func (s *sender) loadPaces() {
 	view := s.node.View()
-	for o := range kindGateway.Objects(view) {
+	for o := range kindChannel.Objects(view) {
 		if p, _ := kindPace.Get(view, o.ID); p.Revision == o.Revision {
 			s.channels.get(view, o).throttle.adopt(p)
 		}
@@ -46,11 +46,11 @@ func (s *sender) storePaces(ctx context.Context) error {
 	view := s.node.View()
 	var ops []fsm.Op
 	for o, p := range kindPace.All(view) {
-		if channel, exists := kindGateway.Object(view, o.ID); !exists || channel.Revision != p.Revision {
+		if channel, exists := kindChannel.Object(view, o.ID); !exists || channel.Revision != p.Revision {
 			ops = append(ops, kindPace.Delete(o.ID, 0))
 		}
 	}
-	for o := range kindGateway.Objects(view) {
+	for o := range kindChannel.Objects(view) {
 		present, _ := kindPace.Get(view, o.ID)
 		if p := s.channels.get(view, o).storedPace(); p.Measured.After(present.Measured) {
 			ops = append(ops, kindPace.Put(o.ID, p, nil))

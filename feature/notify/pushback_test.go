@@ -75,11 +75,11 @@ func TestAStoredPaceEndsWithItsChannel(t *testing.T) {
 	}{
 		"unchanged": {func(*mailRoom) {}, true},
 		"changed":   {func(m *mailRoom) { m.relay("mail", relayLimits{}) }, false},
-		"deleted":   {func(m *mailRoom) { m.Apply(kindGateway.Delete("mail", 0)) }, false},
+		"deleted":   {func(m *mailRoom) { m.Apply(kindChannel.Delete("mail", 0)) }, false},
 	} {
 		m := newMailRoom(t)
 		m.relay("mail", relayLimits{})
-		channel, _ := kindGateway.Object(m.View(), "mail")
+		channel, _ := kindChannel.Object(m.View(), "mail")
 		m.Apply(kindPace.Put("mail", storedPace{Revision: channel.Revision, Measured: m.now, Period: time.Minute, Interval: time.Second}, nil))
 		c.change(m)
 		m.elect("n2")

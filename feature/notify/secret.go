@@ -11,7 +11,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// screener seals the secrets of gateways and recipients before the leader appends a command to the log.
+// screener seals the secrets of channels and recipients before the leader appends a command to the log.
 type screener struct{ node feature.Node }
 
 func (s *screener) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err error) {
@@ -22,8 +22,8 @@ func (s *screener) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err er
 	var sealed any
 	var why string
 	switch p.Kind {
-	case kindGateway.Name():
-		sealed, why, err = s.gateway(p)
+	case kindChannel.Name():
+		sealed, why, err = s.channel(p)
 	case kindRecipient.Name():
 		sealed, why, err = s.recipient(p)
 	default:
@@ -41,16 +41,16 @@ func (s *screener) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err er
 	return p, nil, err
 }
 
-func (s *screener) gateway(p fsm.PutObject) (sealed *sealedGateway, refused string, err error) {
-	g, ok := kindSealedGateway.Parse(p.Data)
+func (s *screener) channel(p fsm.PutObject) (sealed *sealedChannel, refused string, err error) {
+	g, ok := kindSealedChannel.Parse(p.Data)
 	if sealed = &g; !ok {
 		return nil, "is not a channel", nil
 	}
 	if sealed.Sealed != nil || sealed.SealedBody != nil || sealed.SealedOAuth != nil || sealed.SealedBearer != nil {
 		return sealed, "", nil
 	}
-	previous, known := kindSealedGateway.Get(s.node.View(), p.ID)
-	u, refused, err := feature.SealAddress(s.node.Secrets, sealGateway, p.ID, sealed.URL, previous.url())
+	previous, known := kindSealedChannel.Get(s.node.View(), p.ID)
+	u, refused, err := feature.SealAddress(s.node.Secrets, sealChannel, p.ID, sealed.URL, previous.url())
 	if refused != "" || err != nil {
 		return nil, refused, err
 	}
@@ -84,8 +84,8 @@ func server(address string) string {
 	return u.Scheme + "://" + u.Host
 }
 
-// body returns the body of a gateway with its secrets.
-func (g *sealedGateway) body(s feature.Secrets, id string) (string, error) {
+// body returns the body of a channel with its secrets.
+func (g *sealedChannel) body(s feature.Secrets, id string) (string, error) {
 	if g.SealedBody == nil {
 		return g.Body, nil
 	}

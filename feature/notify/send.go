@@ -27,7 +27,7 @@ const (
 	maxPause   = 10 * time.Minute
 	// giveUp is the age at which a message that can't be sent is given up.
 	giveUp = 24 * time.Hour
-	// refusedTime is how long the sender tries again with a message that a gateway refuses while it takes others. Messages about the same VM
+	// refusedTime is how long the sender tries again with a message that a channel refuses while it takes others. Messages about the same VM
 	// wait for that message.
 	refusedTime = time.Hour
 	// chatRefusedTime is refusedTime for a chat. With the last retry, the alerts behind the message wait for less than maxPause.
@@ -60,7 +60,7 @@ type sender struct {
 	handled  map[string]*fsm.PutObject // by id: messages that this node sends (nil), or whose outcome is not in the state yet
 	skip     map[string]bool           // ids of messages that another node handles, until skipEnd
 	skipEnd  time.Time
-	setup    version   // version of the gateways, recipients and customers' settings at the last look
+	setup    version   // version of the channels, recipients and customers' settings at the last look
 	stored   []stored  // messages in the state
 	storedAt version   // version of the messages when stored was read
 	tidied   time.Time // when old messages were deleted last; used by Run only
@@ -143,7 +143,7 @@ func (s *sender) start(ctx context.Context, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	due := pending(s.messages(view), now)
-	setup := versionOf(view, kindGateway.Name(), kindRecipient.Name(), shared.CustomerMails.Name())
+	setup := versionOf(view, kindChannel.Name(), kindRecipient.Name(), shared.CustomerMails.Name())
 	changed := setup != s.setup
 	s.setup = setup
 	if changed {
@@ -207,7 +207,7 @@ func outlast(ctx context.Context, by time.Duration) (longer context.Context, can
 }
 
 // one sends a message and writes the outcome. It returns an error if the message has to be sent again. refused is the time since which the
-// gateway has refused only this message; zero if it has not. first says that messages to this recipient have not failed before.
+// channel has refused only this message; zero if it has not. first says that messages to this recipient have not failed before.
 func (s *sender) one(ctx context.Context, o stored, refused time.Time, first bool) error {
 	m := o.Message
 	result, err := s.deliver(ctx, o.ID, &m, first)
@@ -224,7 +224,7 @@ func (s *sender) one(ctx context.Context, o stored, refused time.Time, first boo
 	held, isHeld := errors.AsType[*heldError](err)
 	switch {
 	case err == nil:
-		m.State, m.Gateway, m.Answer, m.Subject = sent, result.gateway, result.answer, line(result.subject, maxText)
+		m.State, m.Gateway, m.Answer, m.Subject = sent, result.channel, result.answer, line(result.subject, maxText)
 	case final || now.Sub(m.dueSince()) > giveUp:
 		m.State, m.Answer = failed, line(lastAnswer(err), maxText)
 		s.node.Log.Warn("a notification is given up", "message", o.ID, "recipient", m.Recipient, "err", err)

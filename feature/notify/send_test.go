@@ -393,13 +393,13 @@ func TestWhetherAnotherGatewayCanTakeAMessage(t *testing.T) {
 		t.Error("the second mail server is not seen")
 	}
 	for name, c := range map[string]struct {
-		choice gatewayChoice
+		choice channelChoice
 		want   bool
 	}{
-		"the first attempt":          {gatewayChoice{channel: channel.Email, first: true}, true},
-		"a retry":                    {gatewayChoice{channel: channel.Email}, false},
-		"a mail for only one server": {gatewayChoice{channel: channel.Email, only: "a", first: true}, false},
-		"a channel with one gateway": {gatewayChoice{channel: channel.SMS, first: true}, false},
+		"the first attempt":          {channelChoice{medium: channel.Email, first: true}, true},
+		"a retry":                    {channelChoice{medium: channel.Email}, false},
+		"a mail for only one server": {channelChoice{medium: channel.Email, only: "a", first: true}, false},
+		"a channel with one gateway": {channelChoice{medium: channel.SMS, first: true}, false},
 	} {
 		if got := c.choice.hurries(b.View()); got != c.want {
 			t.Errorf("%s has the short timeout: %t, want %t", name, got, c.want)
@@ -414,7 +414,7 @@ func TestTheFirstAnswerOfTheDNSCounts(t *testing.T) {
 	inner, asked := false, 0
 	isInner := func(id string) bool {
 		t.Helper()
-		o, known := b.View().Object(kindGateway.Name(), id)
+		o, known := b.View().Object(kindChannel.Name(), id)
 		if !known {
 			t.Fatal("there is no gateway " + id)
 		}
@@ -541,8 +541,8 @@ func TestEventsThatComeWhileAMessageIsSentAreTold(t *testing.T) {
 // TestAnUnreadableGatewayIsNamedOnlyForItsChannel: whoever misses an SMS must not look for the fault at the mail server.
 func TestAnUnreadableGatewayIsNamedOnlyForItsChannel(t *testing.T) {
 	b := newBed(t)
-	unreadable := sealedGateway{Gateway: Gateway{URL: "smtp://a:xxxxx@mail.example.com"}, Sealed: []byte("?")}
-	b.Apply(fsmtest.PutObject(kindGateway.Name(), "mail", unreadable, 0))
+	unreadable := sealedChannel{Gateway: Gateway{URL: "smtp://a:xxxxx@mail.example.com"}, Sealed: []byte("?")}
+	b.Apply(fsmtest.PutObject(kindChannel.Name(), "mail", unreadable, 0))
 	b.set("recipients/ann", Recipient{Channel: channel.SMS, Address: "+4915112345678"})
 	b.set("recipients/bob", Recipient{Channel: channel.Email, Address: "bob@example.com"})
 	s := newSender(b.node, channeltest.Loopback())

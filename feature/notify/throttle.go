@@ -40,7 +40,7 @@ type attempt struct {
 	bulk  bool
 	first bool // no earlier attempt for its recipient has failed
 	early bool // it may try a paused channel before the pause is over
-	hurry bool // another gateway may take it sooner than a slow server
+	hurry bool // another channel may take it sooner than a slow server
 	test  bool // a person waits for the server's answer, so no pause applies
 
 	probe  bool // the channel was paused when it began

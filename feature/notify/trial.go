@@ -17,7 +17,7 @@ const (
 	testTime = time.Hour
 )
 
-// askTest has the leader send a test message to a recipient. Only voters can open the passwords of gateways.
+// askTest has the leader send a test message to a recipient. Only voters can open the passwords of channels.
 const askTest fsm.Question[testQuestion, testAnswer] = "notify_test"
 
 type testQuestion struct {
@@ -63,10 +63,10 @@ func (s *sender) Test(ctx context.Context, q testQuestion) *testAnswer {
 	if l := s.lanes[q.Recipient]; l != nil {
 		l.arrived()
 	}
-	return &testAnswer{TestResult: TestResult{Sent: true, Gateway: by.gateway, Answer: by.answer}}
+	return &testAnswer{TestResult: TestResult{Sent: true, Gateway: by.channel, Answer: by.answer}}
 }
 
-// trials counts the test messages of the last hour. Those that no gateway took do not count, so that somebody who sets up a gateway can go
+// trials counts the test messages of the last hour. Those that no channel took do not count, so that somebody who sets up a channel can go
 // on trying.
 type trials struct {
 	mu    sync.Mutex

@@ -15,8 +15,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// wayThrough returns the way through a gateway for one message.
-func (s *sender) wayThrough(ctx context.Context, o *fsm.Object, g *sealedGateway, a attempt) (*way, error) {
+// wayThrough returns the way through a channel for one message.
+func (s *sender) wayThrough(ctx context.Context, o *fsm.Object, g *sealedChannel, a attempt) (*way, error) {
 	u, err := parse(s.node.Secrets, o.ID, g)
 	if err != nil {
 		return nil, err
@@ -34,7 +34,7 @@ func (s *sender) wayThrough(ctx context.Context, o *fsm.Object, g *sealedGateway
 	}
 	out := &way{name: o.ID, secrets: secretsOf(u, body)}
 	state := s.channels.get(s.node.View(), o)
-	if g.channel() == channel.Email {
+	if g.medium() == channel.Email {
 		server := email.Server{URL: u, From: g.From, Net: s.network, Inner: inner, Hurry: a.hurry, Sessions: &state.sessions}
 		if a.test { // it has to check the login, and idle connections count toward the server's limit
 			state.sessions.Close()
@@ -65,7 +65,7 @@ func (s *sender) wayThrough(ctx context.Context, o *fsm.Object, g *sealedGateway
 	return out, nil
 }
 
-// wayTo returns the way to a recipient that needs no gateway: a program or a chat.
+// wayTo returns the way to a recipient that needs no channel: a program or a chat.
 func (s *sender) wayTo(ctx context.Context, o *fsm.Object, to *sealedRecipient) (*way, error) {
 	address, err := feature.OpenAddress(s.node.Secrets, sealAddress, o.ID, to.url())
 	if err != nil {
@@ -92,23 +92,23 @@ func (s *sender) wayTo(ctx context.Context, o *fsm.Object, to *sealedRecipient) 
 	return &way{to.Channel, &webhook.Program{URL: u, Key: key, Net: s.network, Inner: inner}, secretsOf(u, "")}, err
 }
 
-// several reports whether there is more than one gateway for a channel.
-func several(view *fsm.View, channel string) bool {
+// several reports whether there is more than one channel for a medium.
+func several(view *fsm.View, medium string) bool {
 	n := 0
-	for _, g := range kindGateway.All(view) {
-		if g.channel() == channel {
+	for _, g := range kindChannel.All(view) {
+		if g.medium() == medium {
 			n++
 		}
 	}
 	return n > 1
 }
 
-// isInner reports whether the server of a gateway or recipient was in the fleet's own networks when the URL was set.
+// isInner reports whether the server of a channel or recipient was in the fleet's own networks when the URL was set.
 func (s *sender) isInner(ctx context.Context, o *fsm.Object, u *url.URL) (bool, error) {
 	return s.node.Inner(ctx, named(s.node, o, u.Hostname()), s.network.Inner)
 }
 
-// named returns what Node.Inner needs to know about the URL of a gateway or recipient.
+// named returns what Node.Inner needs to know about the URL of a channel or recipient.
 func named(n feature.Node, o *fsm.Object, host string) feature.NamedURL {
 	return feature.NamedURL{Sort: o.Kind, ID: o.ID, Set: strconv.FormatUint(o.Revision, 10), Host: host, Exists: func(id string) bool {
 		_, known := n.View().Object(o.Kind, id)
@@ -116,9 +116,9 @@ func named(n feature.Node, o *fsm.Object, host string) feature.NamedURL {
 	}}
 }
 
-// parse returns the URL of a gateway with its secrets.
-func parse(s feature.Secrets, id string, g *sealedGateway) (*url.URL, error) {
-	whole, err := feature.OpenAddress(s, sealGateway, id, g.url())
+// parse returns the URL of a channel with its secrets.
+func parse(s feature.Secrets, id string, g *sealedChannel) (*url.URL, error) {
+	whole, err := feature.OpenAddress(s, sealChannel, id, g.url())
 	if err != nil {
 		return nil, err
 	}
