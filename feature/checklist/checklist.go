@@ -61,7 +61,7 @@ func advice(view *fsm.View) []overview.SetupAdvice {
 	switch hasAddress := hasCustomerAddress(view); {
 	case hasAddress && shared.CustomerMails.Count(view) == 0:
 		add("no_customer_mail", "Customers are not mailed about restrictions", "palisade notify customers on --help")
-	case !hasAddress && syncstate.HasServices(view): // modules that were installed before 0.9 keep their config.php
+	case !hasAddress && syncstate.HasServices(view):
 		add("no_customer_addresses", "No customer has an e-mail address. Set send_contacts in the billing module's config.php, or import them",
 			"palisade account import --help")
 	}

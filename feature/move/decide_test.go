@@ -49,7 +49,7 @@ func TestObjections(t *testing.T) {
 		}
 	}
 	if got := (&evidence{}).objection(); got != nil {
-		t.Errorf("a VM of an older version in another subnet gets no link: %+v", got)
+		t.Errorf("a VM without evidence in another subnet gets no link: %+v", got)
 	}
 }
 

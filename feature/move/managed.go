@@ -3,8 +3,6 @@ package move
 import (
 	"context"
 	"errors"
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,7 +11,6 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/util/text"
 )
 
 // A platform that manages a NIC's network connects the NIC on its new node. Test frames can't show that: Neutron, for example, forwards
@@ -50,24 +47,4 @@ func (m *mover) requestedHomes(ctx context.Context, g feature.Guest, q protocol.
 		return nil, errors.Join(errUnsure, err)
 	}
 	return slices.DeleteFunc(homes, func(l state.StoredLink) bool { return !l.Wanted }), nil
-}
-
-// unrequestedLinks describes the links of managed NICs on this node that no admin has asked for. Version 0.5 made such links. They are
-// not removed, because only the admin knows whether a VM depends on its link or is harmed by it.
-func (m *mover) unrequestedLinks(time.Time) string {
-	const shown = 3
-	view := m.node.View()
-	links := state.FilterLinks(state.ActiveLinks(view), func(l *state.StoredLink) bool { return l.Away.Node == m.node.ID && !l.Wanted })
-	if len(links) == 0 {
-		return ""
-	}
-	guests := maps.Collect(m.node.Guests())
-	var texts []string
-	for _, l := range links {
-		if manager := state.ManagerOf(view, feature.Guest{ID: l.VM, NICs: guests[l.VM]}, l.MACs[0]); manager != "" {
-			texts = append(texts, fmt.Sprintf("VM %s is tunneled to %s of %s, although %s manages its network",
-				l.VM, l.Home.Bridge, l.Home.Node, manager))
-		}
-	}
-	return text.FirstFew(texts, shown, "; ")
 }

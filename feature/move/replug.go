@@ -63,7 +63,7 @@ func (m *mover) followCard(ctx context.Context, l *state.StoredLink, existing to
 		}
 	}
 	plugged := cmp.Or(l.Plugged, before.first[l.Number])
-	if plugged == "" && wasLinked && existing.HasPlace(l.Home.Bridge) { // an older version has connected the card
+	if plugged == "" && wasLinked && existing.HasPlace(l.Home.Bridge) { // the stored link lacks Plugged, but its card is connected
 		plugged = l.Home.Bridge
 	}
 	plugged = cmp.Or(plugged, place)

@@ -88,12 +88,6 @@ func (m *mover) searchSpares(ctx context.Context, l *state.StoredLink, limit tim
 	return all[:min(len(all), maxSpares)], err
 }
 
-// credible reports whether a node that has heard the home node can be believed. An older version, which reports no wiring, also counts
-// frames with the tag of another VLAN. Such a node is believed only if its bridge has the same name as the home node's.
-func credible(l *state.StoredLink, spare state.Home) bool {
-	return spare.Wiring != "" || spare.Bridge == l.Home.Bridge
-}
-
 // prove returns nil if a spare is still in the segment of a link. The best proof is a frame of the home node. Without one, the spare must
 // have the same uplinks as when it last heard the home node, and one of the segment's routers must answer there.
 func (m *mover) prove(ctx context.Context, l *state.StoredLink, spare state.Home, homeWorks bool) error {

@@ -80,16 +80,10 @@ func setup(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[Setup],
 		}
 	}
 	for o, g := range kindChannel.All(view) {
-		if g.URL = feature.ShowAddress(g.URL); g.Body != "" { // earlier versions stored secrets in the URL and the body unencrypted
-			g.Body = feature.Hidden
-		}
-		out.Gateways = append(out.Gateways, NamedGateway{o.ID, g})
+		out.Gateways = append(out.Gateways, NamedGateway{o.ID, maskChannel(g)})
 	}
 	for o, r := range kindRecipient.All(view) {
-		if r.hasURL() {
-			r.Address = feature.ShowAddress(r.Address)
-		}
-		out.Recipients = append(out.Recipients, NamedRecipient{o.ID, r})
+		out.Recipients = append(out.Recipients, NamedRecipient{o.ID, maskRecipient(r)})
 	}
 	var have map[string]bool
 	for id, r := range storedRules(view) {

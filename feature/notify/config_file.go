@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"slices"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects"
 )
@@ -24,22 +23,16 @@ var (
 	})
 )
 
-// describeChannelEntry masks the secrets that earlier versions stored unencrypted.
+// describeChannelEntry masks a channel's secrets.
 func describeChannelEntry(_ *fsm.View, o *fsm.Object, e *objects.Entry) {
 	g, _ := kindChannel.Decode(o)
-	g.URL = feature.ShowAddress(g.URL)
-	if g.Body != "" {
-		g.Body = feature.Hidden
-	}
-	e.Value = g
+	e.Value = maskChannel(g)
 }
 
 // describeRecipientEntry masks the address in the same way. A recipient that a customer's rule names must stay with that rule.
 func describeRecipientEntry(view *fsm.View, o *fsm.Object, e *objects.Entry) {
 	r, _ := kindRecipient.Decode(o)
-	if r.hasURL() {
-		r.Address = feature.ShowAddress(r.Address)
-	}
+	r = maskRecipient(r)
 	e.Value, e.Owner.Account = r, r.Account
 	for _, rule := range kindRule.All(view) {
 		if slices.Contains(rule.Recipients, o.ID) {

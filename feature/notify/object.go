@@ -53,7 +53,7 @@ type sealedChannel struct {
 	SealedBody   []byte `json:"sealed_body,omitempty"`
 	SealedOAuth  []byte `json:"sealed_oauth,omitempty"`
 	SealedBearer []byte `json:"sealed_bearer,omitempty"`
-	// Asked says that the URL was set by a build that knows Plain. A channel from an older build is called as if Plain were set.
+	// Asked says that the URL was set together with Plain. See plain.
 	Asked bool `json:"asked,omitempty"`
 }
 
@@ -72,9 +72,6 @@ func (g *Gateway) medium() string {
 func (g *sealedChannel) url() feature.SecretURL {
 	return feature.SecretURL{Shown: g.URL, Sealed: string(g.Sealed)}
 }
-
-// plain reports whether the channel may be called without encryption over foreign networks.
-func (g *sealedChannel) plain() bool { return g.Plain || !g.Asked }
 
 func (r *sealedRecipient) url() feature.SecretURL {
 	return feature.SecretURL{Shown: r.Address, Sealed: string(r.Sealed)}

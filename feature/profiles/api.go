@@ -3,7 +3,6 @@ package profiles
 import (
 	"context"
 	"net/http"
-	"slices"
 	"strings"
 	"time"
 
@@ -92,7 +91,7 @@ func getProfile(_ context.Context, f api.Fleet, in *profileInput) (*feature.Outp
 	view := f.View()
 	p, _ := kindProfile.Get(view, shared.ProfileID(text.Trim(in.ID)))
 	out := accountProfile{Name: p.Name, Email: p.Email, Language: p.Language, SetByStaff: p.SetByStaff, SentBy: p.SentBy}
-	out.Imported = slices.DeleteFunc(p.Imported, p.SetByStaff.has) // release 0.9 edited fields without removing them from Imported
+	out.Imported = p.importedFields()
 	if !p.EraseAt.IsZero() && !inUse(view, p.Account) {
 		out.EraseAt = p.EraseAt
 	}

@@ -53,23 +53,21 @@ const (
 	fromBilling origin = iota // also of an empty field
 	fromImport
 	fromEdit
-	// frozen values were set by staff, but maybe in bulk: release 0.9 stored imports like edits. They stay until staff decide.
+	// frozen values were set by staff, but maybe in bulk; see isFrozen. They stay until staff decide.
 	frozen
 )
 
 func (p *profile) originOf(name string) origin {
 	switch {
-	case p.SetByStaff.has(name) && p.Edited.has(name):
-		return fromEdit
-	case p.SetByStaff.has(name):
+	case p.isFrozen(name):
 		return frozen
+	case p.SetByStaff.has(name):
+		return fromEdit
 	case p.Imported.has(name):
 		return fromImport
 	}
 	return fromBilling
 }
-
-func (p *profile) isFrozen(name string) bool { return p.originOf(name) == frozen }
 
 // setOrigin records the origin of a field, and notes a change for the audit log.
 func (p *profile) setOrigin(name string, o origin) {

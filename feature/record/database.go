@@ -64,8 +64,8 @@ func open(cfg *Config) (*sql.DB, error) {
 //go:embed schema/*.sql
 var schema embed.FS
 
-// newest is the number of the newest migration: the file schema/NUMBER.sql. A migration only adds, so that nodes of older builds can go on
-// writing.
+// newest is the number of the newest migration: the file schema/NUMBER.sql. A migration only adds, so that all nodes can go on
+// writing during an upgrade.
 const newest = 4
 
 // Numbers of the server's errors.

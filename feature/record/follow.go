@@ -29,7 +29,7 @@ func (r *recorder) follow(ctx context.Context, db *sql.DB) error {
 	if err := db.QueryRowContext(ctx, "SELECT version FROM fleet").Scan(&recorded); err != nil {
 		return err
 	}
-	var incidents facts // a leader of an older build may have recorded them without their evidence
+	var incidents facts // the database may have them without their evidence
 	view := r.node.View()
 	for o := range shared.Incidents.Objects(view) {
 		incidents.addIncident(view, o, &r.past)

@@ -3,7 +3,6 @@ package record
 import (
 	"context"
 	"database/sql"
-	"fmt"
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/reconcile"
@@ -75,26 +74,6 @@ func thinAll(ctx context.Context, db *sql.DB, keep Keep, now time.Time) error {
 		if err := remove(ctx, db, "DELETE FROM health WHERE node = ? AND began < ? LIMIT ?", node, before(keep.Health), thinRows); err != nil {
 			return err
 		}
-	}
-	return nil
-}
-
-// hoursAreSummed reports whether the table of sums by hour has all traffic. At first the table lacks rows that were written before it was
-// created, and rows from nodes of older builds, which a fleet has for at most a week after an upgrade.
-func hoursAreSummed(ctx context.Context, db *sql.DB, now time.Time) (summed bool, err error) {
-	const old = "SELECT COUNT(*) FROM schema_version WHERE version = 3 AND applied_at < ?"
-	err = db.QueryRowContext(ctx, old, now.UTC().Add(-8*day)).Scan(&summed)
-	return summed, err
-}
-
-// sumHours computes the sums of a VM's traffic by hour from its rows.
-func sumHours(ctx context.Context, db *sql.DB, vm string, before time.Time) error {
-	text, err := statement("sum")
-	if err != nil {
-		return err
-	}
-	if _, err := db.ExecContext(ctx, text, vm, before); err != nil {
-		return fmt.Errorf("table traffic_hours: %w", err)
 	}
 	return nil
 }

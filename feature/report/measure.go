@@ -26,7 +26,7 @@ const (
 // measurement is what the fleet has counted of a kind of abuse in a span of time.
 type measurement struct {
 	Check    incident.Check
-	Why      string // what Check rests on; older builds set it only for NotMeasurable
+	Why      string // what Check rests on
 	From, To time.Time
 	Count    float64
 	Enough   float64 // the lowest count that confirms the report

@@ -113,7 +113,7 @@ func (l *look) expired(c *storedCase, vm *fsm.VM) bool {
 func (l *look) watch(c *storedCase, span usage.Span) {
 	level := baselineOf(c.Case).level(l.activity.Ceiling)
 	quietBelow := level
-	if c.Case.Why == "" { // an older build has confirmed the case, by the lowest level
+	if c.lacksBaseline() {
 		level = lowestLevel(l.activity.Ceiling)
 		quietBelow = level
 	} else if span.Kind == "mail" && blocked(l.view, c) {

@@ -78,14 +78,13 @@ func preview(view *fsm.View, p NamedPolicy, since, now time.Time) PolicyPreview 
 	return out
 }
 
-// sustained returns for how many seconds an incident's traffic kept up. The stored value is final only once the incident has ended, and
-// older releases did not store it.
+// sustained returns for how many seconds an incident's traffic kept up. The stored value is final only once the incident has ended.
 func sustained(found *incident.Incident, now time.Time) int {
 	switch {
 	case found.Ended == nil:
 		return max(found.Sustained, int((now.Sub(found.Began) - fadesWithin).Seconds()))
 	case found.Sustained == 0:
-		return max(0, int(found.Ended.Sub(found.Began).Seconds()))
+		return estimateSustained(found)
 	}
 	return found.Sustained
 }

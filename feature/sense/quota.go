@@ -188,7 +188,7 @@ func changes(view *fsm.View, thresholds, used map[subject]float64, now time.Time
 				ops = append(ops, kindRecord.Put(o.ID, record, o))
 			}
 		case record.Ended != nil:
-			// A node with an older build ends incidents of kinds that it does not know. The traffic that began them must not begin others.
+			// The traffic that began an incident must not begin another one in the same day or month.
 			reported[of] = reported[of] || record.Ceiling == threshold && record.Peak >= threshold
 		case threshold == 0 || record.Peak < threshold: // somebody has raised the threshold, or the VM has another owner
 			record.Ended, record.Ceiling = new(now.UTC()), threshold

@@ -68,7 +68,7 @@ func answerReuse(view *fsm.View, vm *fsm.VM, now time.Time) string {
 		return ""
 	}
 	reinstalled := retention.ReplacedQuickly(p) && (c.continues || !c.billed)
-	// A service of the new VM alone proves nothing: older nodes don't record that it has followed a reinstallation.
+	// A service of the new VM alone proves nothing: not every stored service says that it has followed a reinstallation.
 	unclaimed := !c.billed && len(c.current) == 0
 	switch waited := now.Sub(p.Since) >= retention.ClaimTime; {
 	case !reinstalled && (waited || p.Owner == "" && !c.billed):

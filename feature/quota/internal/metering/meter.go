@@ -203,14 +203,6 @@ func keepsCounters(r *ledger.Reading, next countedCard) bool {
 	return r.Network == "" || r.Network == cmp.Or(next.Network, fsm.NetworkBridge)
 }
 
-// complete reports whether the kernel has all counters of a card. The tables of earlier releases have none for unrequested packets.
-func complete(counters map[ledger.Class]uint64) bool {
-	return !slices.ContainsFunc(ledger.Classes(), func(c ledger.Class) bool {
-		_, found := counters[c]
-		return !found && c != ledger.Unrequested
-	})
-}
-
 // newReadings returns empty readings for the cards that have none.
 func (m *Meter) newReadings(cards map[string]countedCard) map[string]*ledger.Reading {
 	added := map[string]*ledger.Reading{}

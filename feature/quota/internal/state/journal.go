@@ -188,7 +188,7 @@ func (c *Contract) apply(e *JournalEntry) {
 		c.questioned = time.Time{}
 		c.addSources(e)
 	case eventAdopt:
-		if !c.Since.IsZero() { // releases before format 8 did not store when a quota was set
+		if !c.Since.IsZero() { // zero if the quota was stored before format 8
 			c.Began = c.Since
 		}
 		p, _ := c.PeriodAt(e.At)

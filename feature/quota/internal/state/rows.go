@@ -85,7 +85,7 @@ func (q *Quota) OwnerOf(r RowKey, first string) string {
 	if r.Owner != "" || q.Owner == "" {
 		return r.Owner
 	}
-	if first == "" && slices.Index(q.VMs, r.VM) > 0 { // a reinstalled VM, in the answer of a release before format 8
+	if first == "" && slices.Index(q.VMs, r.VM) > 0 { // a reinstalled VM whose first owner is not known
 		return q.Owner
 	}
 	return first

@@ -166,7 +166,7 @@ func AddPercentiles(lines []InvoiceLine, answers map[string]*[]ledger.Rates, now
 			continue
 		}
 		sum := SumRates(answers, i)
-		if rated := sum.Total(); rated.In < line.In || rated.Out < line.Out { // an earlier release has counted, or a node has failed since
+		if rated := sum.Total(); rated.In < line.In || rated.Out < line.Out { // the pages have no rates, or a node has failed since
 			continue
 		}
 		count := min(ledger.SlotOf(now), ledger.SlotOf(line.End.Add(-time.Millisecond))) - ledger.SlotOf(line.Start) + 1

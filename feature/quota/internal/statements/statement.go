@@ -18,7 +18,7 @@ type TrafficStatement struct {
 	Number   uint64    `json:"number"`
 	ClosedAt time.Time `json:"closed_at"`
 	Corrects uint64    `json:"corrects,omitempty" doc:"The first statement of the same line. A correction has the line's new totals"`
-	// Key is set when a statement is read, so that those of earlier releases have one too.
+	// Key is set when a statement is read, because not all stored statements have one.
 	Key string `json:"key,omitempty" doc:"Identifies the line. It is the same in corrections, and if a restore has the period closed again"`
 	bill.Figures
 	UsedChange   int64 `json:"used_change" doc:"What it adds to the earlier statements of its line; equal to used in the first one"`
