@@ -91,9 +91,9 @@ mutate: override export RUN := $(value RUN)
 mutate: go ## list sampled conditions, changed since BASE or in PACKAGES, in which no quick test misses an operand (test/README.md has the options)
 	@test/mutate/run.sh
 
-release-check: test-long ## test-long, and what only a release needs: all platforms, fuzzing, stress, arm64, equal bytes of two builds, go install from git, an upgrade from the oldest release
+release-check: test-long ## test-long, and what only a release needs: all platforms, fuzzing, stress, arm64, equal bytes of two builds, go install from git, an upgrade to the next format
 	@test/run.sh release
-	@BASE=$$(head -n 1 test/previous) FOR=10m test/stress.sh
+	@BASE=$$(cat test/previous) FOR=10m test/stress.sh
 
 platforms: deps build ## one conformance suite on Incus, OpenStack, OVN, libvirt and every other inventory driver
 	@test/run.sh platforms

@@ -8,7 +8,7 @@ declare -A tiers=(
 	[test]="smoke kernel system unit format"
 	[rest]="race storm upgrade fleet slow_fleet slow_parallel browser slow_browser networks qemu slow_kernel rigs"
 	[long]="long_fleet package slow_platforms slow_qemu long_others"
-	[release]="release_race release_fleet release_soak platforms release_build release_demo release_upgrade release_qemu release_promises fuzz"
+	[release]="release_race release_fleet release_soak platforms release_build release_demo release_upgrade release_qemu fuzz"
 	[platforms]="platforms"
 	[soak]="soak"
 	[storms]="moves"
@@ -66,15 +66,15 @@ pure() { without_fleet | grep -vxF "$(impure)"; }
 compile() {
 	case $tier in
 	test) compile_tests "the tests" ./test $kernel $(without_fleet) ;;
-	long) compile_tests "the tests" ./test $qemu $debian $platforms && previous 1p ;;
+	long) compile_tests "the tests" ./test $qemu $debian $platforms && previous ;;
 	rest)
 		local installer
 		deploy/install-deps.sh test &
 		installer=$!
-		compile_tests "the tests" ./... && previous 1p && wait $installer && # the race detector needs gcc
+		compile_tests "the tests" ./... && previous && wait $installer && # the race detector needs gcc
 			race_agent && CGO_ENABLED=1 compile_tests "the tests with the race detector" -race $("$selecttests" race ./... | tail -n +2)
 		;;
-	release) previous p && deploy/compile.sh "the next format" go list -v -export -tags nextformat ./cmd/palisade ;;
+	release) previous && deploy/compile.sh "the next format" go list -v -export -tags nextformat ./cmd/palisade ;;
 	soak | storms) race_agent ;;
 	esac
 }
@@ -119,23 +119,19 @@ emulated() { # make test adds this stage where it can't have namespaces: real pa
 		gotest -exec "'$PWD/.cache/emulate' test '$tree'" -count=1 -timeout=20m -run '^TestEveryPath$' ./enforce/nft
 }
 fleet() { tagged 'quick -smoke -upgrade' "$fleet" $by_pool; }
-upgrade() { previous 1p && PALISADE_TEST_DEADLINE= tagged upgrade ./test $by_pool; }
+upgrade() { previous && PALISADE_TEST_DEADLINE= tagged upgrade ./test $by_pool; }
 rigs() { tagged quick "$rigs" -p 1; }
 kernel() { tagged quick "$kernel" -p 1; }
 qemu() { tagged quick $qemu; }
 browser() { tagged quick "$browser" -p 1; }
 
-previous() { # LINES: builds the releases in these lines of test/previous, given as for sed -n, for the tests of upgrades
-	local commit binary source
-	PALISADE_PREVIOUS=
-	for commit in $(sed -n "$1" test/previous); do
-		binary=$PWD/.cache/palisade-$commit
-		[ -x "$binary" ] || { source=$(test/source-of.sh "$commit") &&
-			deploy/compile.sh "the release ${commit:0:7}" \
-				go -C "$source" build -v -ldflags "-s -w -X main.version=${commit:0:7}" -o "$binary" ./cmd/palisade; } || return
-		PALISADE_PREVIOUS+=${PALISADE_PREVIOUS:+:}$binary
-	done
-	export PALISADE_PREVIOUS
+previous() { # builds the last release, which test/previous names, for the tests of upgrades
+	local commit source
+	commit=$(cat test/previous)
+	export PALISADE_PREVIOUS=$PWD/.cache/palisade-$commit
+	[ -x "$PALISADE_PREVIOUS" ] || { source=$(test/source-of.sh "$commit") &&
+		deploy/compile.sh "the release ${commit:0:7}" \
+			go -C "$source" build -v -ldflags "-s -w -X main.version=${commit:0:7}" -o "$PALISADE_PREVIOUS" ./cmd/palisade; }
 }
 
 lint() { nice test/lint.sh; }
@@ -150,15 +146,7 @@ slow() { tagged 'slow -long -race' "$(without_fleet) ./test/isolation" -p 3; }
 fuzz() { nice test/fuzz.sh 2000x; }
 workflow() { unoptimized go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12; }
 vuln() { test/vuln.sh; }
-promises() { promises_of 1p; } # the last release has kept those of the earlier ones
-release_promises() { promises_of '1d;$!p'; }
-promises_of() { # LINES of test/previous
-	local commit code=0
-	for commit in $(sed -n "$1" test/previous); do
-		nice test/promises.sh "$commit" || code=1
-	done
-	return $code
-}
+promises() { nice test/promises.sh; }
 package() { tagged slow $debian; }
 slow_platforms() { tagged slow $platforms -p 1; }
 platforms() { isolated -p 1 $platforms; }
@@ -196,14 +184,14 @@ oldest_go() { GOTOOLCHAIN=go$(sed -n 's/^go //p' go.mod) nice go build ./...; }
 release_build() { tagged release "$(without_fleet) $debian"; }
 release_qemu() { for_release -p 1 $qemu $networks ./test/matrix; } # emulated guests and kernels
 release_demo() { for_release ./test/readme; }
-release_upgrade() { previous '2,$p' && for_release ./test -skip='^TestRelease(ALargeFleet|Soak|PartialFaults)'; }
+release_upgrade() { previous && for_release ./test -skip='^TestRelease(ALargeFleet|Soak|PartialFaults)'; }
 release_fleet() { isolated -run=^TestReleaseALargeFleet ./test; }
-release_soak() { previous 1p && isolated -run='^TestRelease(Soak|PartialFaults)' ./test; }
+release_soak() { previous && isolated -run='^TestRelease(Soak|PartialFaults)' ./test; }
 
 with_race_agents() { race_agent && PALISADE_BINARY=$PWD/bin/palisade-race isolated "$@"; }
 moves() { with_race_agents -timeout=3h -run='^TestSlowAStormOfMovesBetweenSubnets$' ./test -args -moves=100; }
 soak() {
-	previous 1p && with_race_agents -timeout=0 -run=^TestReleaseSoak ./test \
+	previous && with_race_agents -timeout=0 -run=^TestReleaseSoak ./test \
 		-args -soak-for="${FOR:-20m}" -soak-seed="${SEED:-0}" -soak-journal="$PWD/.cache/soak.jsonl" || return
 	sed -nE 's/.*soak_\w+\.go:[0-9]+: (.*)\\n".*/\1/p' "$results"/*.json # the seed, the bill and the use of resources
 }

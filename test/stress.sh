@@ -28,7 +28,7 @@ end=$((BASH_REMATCH[1] * ${seconds[${BASH_REMATCH[2]}]}))
 default_base() {
 	local fork
 	fork=$(git merge-base HEAD '@{upstream}' 2> /dev/null) && [ -n "$(git diff --name-only "$fork"; git status --porcelain)" ] ||
-		fork=$(head -n 1 test/previous)
+		fork=$(cat test/previous)
 	echo "$fork"
 }
 
