@@ -36,9 +36,6 @@ func (a *applier) checkAllVMs(b *Block) *Error {
 	return nil
 }
 
-// ObjectException is the kind of the objects that hold an Exception. They become exemptions when an upgrade to exemptionFormat is final.
-const ObjectException = "exception"
-
 // Exception exempts a VM, an account or a remote network from one block on all VMs. Exactly one of VM, Account and Remote is set.
 type Exception struct {
 	ID        string    `json:"id"`

@@ -10,7 +10,7 @@ import (
 func TestOnlyTheOwnerChanges(t *testing.T) {
 	until := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	// Since there are sales, the time that the seller was given does not pass to the buyer.
-	for format, want := range map[uint32]time.Time{livesFormat - 1: until, Format: {}} {
+	for format, want := range map[uint32]time.Time{endOf(noSales) - 1: until, Format: {}} {
 		log := newLog(NewStore())
 		log.format = format
 		log.ok(t, DeclareVM{ID: "vm-1", Name: "web", Owner: "ann", Addresses: []netip.Prefix{netip.MustParsePrefix("192.0.2.7/32")},

@@ -11,7 +11,7 @@ func TestEndedBansAreForgottenFirst(t *testing.T) {
 	for _, c := range []struct {
 		format               uint32
 		others, othersRemain int
-	}{{Format, 5, 5}, {Format, 25, 18}, {banRetentionFormat - 1, 5, 0}} {
+	}{{Format, 5, 5}, {Format, 25, 18}, {endOf(bansForgottenInOrder) - 1, 5, 0}} {
 		s := newStore(small)
 		log := newLog(s)
 		log.format = c.format

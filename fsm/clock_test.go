@@ -20,7 +20,7 @@ func (l *log) whileAhead(tb testing.TB, f func()) {
 }
 
 func TestBlocksAreOnTimeOrRefusedWhileTheStateIsAhead(t *testing.T) {
-	for _, format := range []uint32{clockFormat - 1, clockFormat} {
+	for _, format := range []uint32{endOf(blocksUseStateTime) - 1, endOf(blocksUseStateTime)} {
 		s := NewStore()
 		l := &log{stores: []*Store{s}, time: time.Unix(1800000000, 0).UTC(), actor: "test", format: format}
 		l.whileAhead(t, func() {})
@@ -33,7 +33,7 @@ func TestBlocksAreOnTimeOrRefusedWhileTheStateIsAhead(t *testing.T) {
 		}
 		planned.StartsAt, brief.Duration = l.time.Add(time.Hour), time.Minute
 		planned.Incident, brief.Incident = "mail", "mail"
-		old := format < clockFormat
+		old := format < endOf(blocksUseStateTime)
 		for _, op := range []AddBlock{planned, brief} {
 			if refused := s.View().CheckClock(op, l.time); refused != nil {
 				t.Errorf("format %d, %s: %v", format, op.Target, refused)
@@ -88,7 +88,7 @@ func TestOnlyAutomaticBlocksGetTimesWhileTheStateIsAhead(t *testing.T) {
 
 func TestResetTime(t *testing.T) {
 	s, l := formed(t)
-	l.format = clockFormat
+	l.format = endOf(blocksUseStateTime)
 	plan := func() *Block {
 		return l.ok(t, AddBlock{Target: Target{Account: "a"}, StartsAt: l.time.Add(time.Hour)}).Block
 	}
@@ -130,7 +130,7 @@ func TestResetTime(t *testing.T) {
 
 func TestEndingAnExemptionStartsNoBlockEarlyWhileTheStateIsAhead(t *testing.T) {
 	s, l := formed(t)
-	l.format = clockFormat
+	l.format = endOf(blocksUseStateTime)
 	target, start := Target{Account: "a"}, l.time.Add(time.Hour)
 	id := l.ok(t, AddBlock{Target: target, Reason: ReasonUnpaid, StartsAt: start}).Block.ID
 	e := l.ok(t, GrantExemption{Subject: target, From: Cause{Reason: ReasonUnpaid}, Duration: 2 * clockError}).Exemption
@@ -146,7 +146,7 @@ func TestExemptionsHoldThroughAWrongClock(t *testing.T) {
 	for _, subject := range []Target{account, {VM: "vm1"}} {
 		for _, blockedBefore := range []bool{false, true} {
 			s, l := formed(t)
-			l.format = clockFormat
+			l.format = endOf(blocksUseStateTime)
 			l.ok(t, DeclareVM{ID: "vm1", Owner: "a"})
 			e := l.ok(t, GrantExemption{Subject: subject, From: Cause{Reason: ReasonUnpaid}, Duration: 72 * time.Hour}).Exemption
 			add := AddBlock{Target: account, Reason: ReasonUnpaid, Defer: true}
@@ -173,7 +173,7 @@ func TestExemptionsHoldThroughAWrongClock(t *testing.T) {
 
 func TestResetTimeShortensTheOverlapOfARotationFromTheFuture(t *testing.T) {
 	s, l := formed(t)
-	l.format = clockFormat
+	l.format = endOf(blocksUseStateTime)
 	l.ok(t, CreateToken{Name: "billing", Scope: ScopeBilling, Hash: [32]byte{1}})
 	l.whileAhead(t, func() {})
 	l.ok(t, RotateToken{Name: "billing", Hash: [32]byte{2}, Overlap: time.Hour})

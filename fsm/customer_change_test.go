@@ -81,7 +81,7 @@ func TestANameBringsExemptionsOnlyInOldEntries(t *testing.T) {
 		"one of two":                {[]Op{old, grant, start("new", "ann"), start("other", "ann"), remove}, false},
 		"the old one still runs":    {[]Op{old, grant, start("new", "ann")}, false},
 	} {
-		for format, want := range map[uint32]bool{machineFormat - 1: c.passes, Format: false} {
+		for format, want := range map[uint32]bool{endOf(exemptionsFollowName) - 1: c.passes, Format: false} {
 			d := newDesk(t, format)
 			d.must(c.ops...)
 			if exempt := len(d.View().MovableExemptions("new")) > 0; exempt != want {

@@ -8,9 +8,6 @@ import (
 	"time"
 )
 
-// exemptionFormat is the first format with exemptions. Before it, grace periods and exceptions belonged to single blocks.
-const exemptionFormat = 13
-
 // Exemption lets a VM, an account or an address through, whichever blocks exist now or later for one cause. A VM's exemption follows a
 // reinstall, and ends when the VM goes to another customer. It is immutable.
 type Exemption struct {
@@ -64,7 +61,7 @@ func CauseOf(b *Block) Cause {
 	switch {
 	case b.Incident != "":
 		return Cause{Incident: b.Incident}
-	case strings.HasPrefix(b.Actor, anyPolicy): // from before blocks named their kind of incident
+	case strings.HasPrefix(b.Actor, anyPolicy): // a stored block of a policy may lack its kind of incident
 		c.Author = b.Actor
 	case b.Target.AllVMs:
 		c.On, c.Ports, c.Direction = b.Target, b.Ports, b.Direction

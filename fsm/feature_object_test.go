@@ -66,7 +66,7 @@ func TestObjectsAreBounded(t *testing.T) {
 	log := newLog(s)
 	log.format = 7 // later formats have the same check, with a limit that takes far longer to reach
 	var ops []Op
-	for i := range MaxObjects {
+	for i := range 50_000 {
 		if ops = append(ops, PutObject{Kind: "incident", ID: strconv.Itoa(i)}); len(ops) == MaxBatchOps {
 			log.ok(t, Batch{Ops: ops})
 			ops = nil

@@ -30,7 +30,7 @@ func newOp(op Op) uint32 {
 	case ForgetVM:
 		return max(2, codec().Since(op))
 	case ArchiveVM, ReplaceVM, ConfirmVM:
-		return livesFormat
+		return 12
 	case PutObject, DeleteObject:
 		return 3
 	case PutCodes, TouchToken:
@@ -43,17 +43,17 @@ func newOp(op Op) uint32 {
 		return 11
 	case AddBlock:
 		if op.PublicOnly && (op.Kind == Ports || op.Target.AllVMs) {
-			return max(publicPortsFormat, codec().Since(op))
+			return max(9, codec().Since(op))
 		}
 		if op.Kind == Gate {
 			return max(6, codec().Since(op))
 		}
 	case GrantExemption, ChangeExemption, EndExemption, MoveExemptions, RestoreExemption:
-		return exemptionFormat
+		return 13
 	case RotateToken, FinishRotation, TouchOldSecret:
 		return 13
 	case ResetTime:
-		return clockFormat
+		return 16
 	case MarkRemote:
 		return 12
 	case FinishUpgrade:

@@ -18,9 +18,6 @@ const (
 	MaxRatePackets = 1_000_000_000
 )
 
-// publicPortsFormat added PublicOnly to blocks of kind Ports, and to blocks on all VMs.
-const publicPortsFormat = 9
-
 // direction returns the direction of the block that op adds.
 func (op AddBlock) direction() Direction {
 	if op.NewOnly {
@@ -40,13 +37,13 @@ func (op AddBlock) terms() Terms {
 func (op AddBlock) CheckTreatment() *Error {
 	b := &Block{Terms: op.terms()}
 	b.NewOnly = false // it depends on the target, which is not checked here
-	_, refused := checkParameters(b, op.Ports, Format)
+	_, refused := checkParameters(b, op.Ports, false)
 	return refused
 }
 
 // checkParameters refuses a kind with missing parameters, or with those of another kind. It returns the ports in normalized form.
-// format is that of the log: an entry that was refused when it was written must be refused again when it is replayed.
-func checkParameters(b *Block, ports []PortRange, format uint32) ([]PortRange, *Error) {
+// oldPublicOnly selects the old behaviour publicOnlyForLimits.
+func checkParameters(b *Block, ports []PortRange, oldPublicOnly bool) ([]PortRange, *Error) {
 	wrong := func(field string, belongs Kind) *Error {
 		return &Error{CodeInvalid, field, fmt.Sprintf("belongs to kind %s, the block is of kind %s", belongs, b.Kind)}
 	}
@@ -57,7 +54,7 @@ func checkParameters(b *Block, ports []PortRange, format uint32) ([]PortRange, *
 		return nil, &Error{CodeInvalid, "new_only", "belongs to a block on a list; leave it out for any other target"}
 	case b.NewOnly && b.Direction != Out:
 		return nil, &Error{CodeInvalid, "direction", "with new_only, only packets from listed addresses are dropped: give out, or no direction"}
-	case b.PublicOnly && format < publicPortsFormat && (b.Kind != Limit || b.Target.VM == "" && b.Target.Account == ""):
+	case b.PublicOnly && oldPublicOnly && (b.Kind != Limit || b.Target.VM == "" && b.Target.Account == ""):
 		return nil, &Error{CodeInvalid, "public_only", "belongs to a limit of a VM or an account"}
 	case b.PublicOnly && (b.Kind != Limit && b.Kind != Ports || b.Target.Prefix.IsValid()):
 		return nil, &Error{CodeInvalid, "public_only", "belongs to a block of kind ports or limit on a VM, an account or all VMs"}

@@ -6,8 +6,7 @@ import (
 )
 
 // ObjectPassive is the kind of the objects that say where blocks are not enforced. The one with the id PassiveFleet puts all nodes into
-// watch-only mode. Each node that has really stopped enforcing writes one of its own, see PassiveNode. Older builds ignore both, and go on
-// enforcing.
+// watch-only mode. Each node that has really stopped enforcing writes one of its own, see PassiveNode.
 const ObjectPassive = "passive"
 
 // PassiveFleet is the id of the fleet's object of the kind ObjectPassive.

@@ -18,10 +18,10 @@ func TestPublicOnlyDependsOnTheFormatOfTheEntry(t *testing.T) {
 		"ports of an address": {AddBlock{Target: Target{Prefix: prefix("192.0.2.7/32")}, Terms: Terms{Kind: Ports, Ports: smtp}}, false},
 	} {
 		c.op.PublicOnly = true
-		if got := FormatOf(c.op); got < publicPortsFormat {
+		if got := FormatOf(c.op); got < endOf(publicOnlyForLimits) {
 			t.Errorf("%s: format %d", name, got)
 		}
-		for _, format := range []uint32{7, publicPortsFormat} {
+		for _, format := range []uint32{7, endOf(publicOnlyForLimits)} {
 			data, err := codec().Append(nil, &entry{format, Command{Time: time.Unix(1_700_000_000, 0), Actor: "token:a", Op: c.op}})
 			if err != nil {
 				t.Fatal(err)
@@ -30,7 +30,7 @@ func TestPublicOnlyDependsOnTheFormatOfTheEntry(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if accepted := results[0].Err == nil; accepted != (c.valid && format == publicPortsFormat) {
+			if accepted := results[0].Err == nil; accepted != (c.valid && format == endOf(publicOnlyForLimits)) {
 				t.Errorf("%s in format %d: %v", name, format, results[0].Err)
 			}
 		}
@@ -39,7 +39,7 @@ func TestPublicOnlyDependsOnTheFormatOfTheEntry(t *testing.T) {
 
 func TestOlderFormatsHavePublicOnlyForLimitsOfVMsAndAccounts(t *testing.T) {
 	log := newLog(NewStore())
-	log.format = publicPortsFormat - 1
+	log.format = endOf(publicOnlyForLimits) - 1
 	log.ok(t, DeclareVM{ID: "web", Owner: "ann"})
 	for _, target := range []Target{{VM: "web"}, {Account: "ann"}} {
 		log.ok(t, AddBlock{Target: target, Terms: Terms{Kind: Limit, Rate: Rate{Bits: 1e9}, PublicOnly: true}})

@@ -72,7 +72,7 @@ func TestOldSecretsStayInTheirToken(t *testing.T) {
 
 func TestAnOldSecretKeepsItsCallerUntilThatCallsAgain(t *testing.T) {
 	const billing, admin = "192.0.2.8", "192.0.2.9"
-	for format, want := range map[uint32]string{lastCallerFormat - 1: "", lastCallerFormat: billing} {
+	for format, want := range map[uint32]string{endOf(rotationDropsLastCaller) - 1: "", endOf(rotationDropsLastCaller): billing} {
 		log := newLog(NewStore())
 		log.format = format
 		use := func(from string) *Token {

@@ -18,7 +18,7 @@ func TestAVMWithARouted48CanBeBlockedWithoutForce(t *testing.T) {
 	log.ok(t, onVM("vm1"))
 
 	log = newLog(NewStore())
-	log.format = widestPrefixFormat - 1
+	log.format = endOf(ipv6PrefixesSummed) - 1
 	log.ok(t, declare("2001:db8:f022::/48"))
 	log.refused(t, onVM("vm1"), CodeTooMany, "target")
 }

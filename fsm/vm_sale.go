@@ -20,7 +20,7 @@ type Sale struct {
 
 // noteSale records a change of the owner in vm, which is the next version of old. A time without an owner does not hide a sale.
 func (a *applier) noteSale(old, vm *VM, op *DeclareVM) {
-	if a.format < livesFormat || vm.Owner == old.Owner {
+	if a.before(noSales) || vm.Owner == old.Owner {
 		return
 	}
 	seller := cmp.Or(old.Owner, old.LastOwner)
@@ -38,7 +38,7 @@ func (a *applier) noteSale(old, vm *VM, op *DeclareVM) {
 			OwnerOnly: op.OwnerOnly || op.KeepAddresses, ByBilling: op.ByBilling,
 		}
 	}
-	if a.format >= machineFormat && !op.ByBilling {
+	if !a.before(noSoldAt) && !op.ByBilling {
 		vm.SoldAt = a.Time()
 	}
 	vm.ServiceMove = nil

@@ -1,13 +1,20 @@
 package fsm
 
 import (
-	"cmp"
 	"encoding/json"
 	"slices"
-	"strings"
 
 	"github.com/palisade/palisade/fsm/internal/table"
 )
+
+// This file reads what states before format 13 have instead of exemptions, and migrates it.
+
+// ObjectException is the kind of the objects that held an Exception before format 13. The migration turns them into exemptions, except
+// those that have no effect any more, which stay until the leader deletes them.
+const ObjectException = "exception"
+
+// HasExemptions reports whether the state has been migrated. That of an old backup or data directory may not be.
+func (v *View) HasExemptions() bool { return v.format >= v.endOf[noExemptions] }
 
 // exemptionIn returns the exemption that an object of the kind ObjectException stands for, and nil for any other object. That of a VM has
 // the VM's owner as its Holder, because it ends with any change of the owner.
@@ -51,7 +58,7 @@ func (a *applier) indexException(old, updated *Object) {
 	}
 }
 
-// migrateExemptions runs in the first log entry of exemptionFormat, and turns all earlier forms into exemptions. No block changes: an
+// migrateExemptions runs in the first log entry of format 13 or later, and turns all earlier forms into exemptions. No block changes: an
 // exemption excludes the other blocks that exist by then.
 func (a *applier) migrateExemptions() {
 	for _, b := range slices.Collect(table.All(&a.overridden)) {
@@ -87,59 +94,4 @@ func (a *applier) adoptException(o *Object) {
 	a.setObject(o, nil) // the exemption's event stands for this too
 	e.From = CauseOf(b)
 	a.adopt(e, b)
-}
-
-// adoptOverride stores the exemptions for a block's grace period and exceptions, unless they exist.
-func (a *applier) adoptOverride(b *Block) {
-	until := b.GraceUntil()
-	if b.State == BlockPending && !until.IsZero() {
-		until = b.StartsAt // staff may have extended it
-	}
-	paid := b.Reason == ReasonUnpaid && b.State.Over() && b.lastUnblock() == nil
-	if existing := a.Exempting(b); until.After(a.Time()) && !paid && (existing == nil || !existing.EndsAt.Equal(until)) {
-		e := a.exemptionFor(b, b.Target, until)
-		e.Actor, e.CreatedAt = b.Override.By, b.Override.At
-		switch { // as in Block.repeats
-		case b.Reason == ReasonUnpaid:
-		case strings.HasPrefix(b.Actor, anyPolicy):
-			e.From.Author = anyPolicy
-		case strings.HasPrefix(b.Actor, "token:"):
-			e.From.Author = b.Actor
-		default:
-			e.From.Block = b.originalID()
-		}
-		a.adopt(e, b)
-	}
-	a.adoptExceptions(b, func(x BlockException) bool {
-		return !b.State.Over() || b.State == BlockEnded && x.EndsAt.After(a.Time())
-	})
-}
-
-// adoptExceptions stores the exemptions for some of a block's exceptions, unless they exist.
-func (a *applier) adoptExceptions(b *Block, match func(BlockException) bool) {
-	existing := a.exceptionsFor(b)
-	for _, x := range b.Exceptions() {
-		vm, known := table.Get(&a.vms, []byte(x.Target.VM))
-		valid := x.Target.given() == 1 && x.Target.check("only") == nil && (x.Target.VM == "" || known && vm.Owner == b.Target.Account)
-		if valid && match(x) && !slices.Contains(existing, x) {
-			e := a.exemptionFor(b, x.Target, x.EndsAt)
-			e.Actor, e.CreatedAt = x.Actor, b.Override.At
-			a.adopt(e, b)
-		}
-	}
-}
-
-// adopt stores an exemption that was granted in another form, on block b or on none.
-func (a *applier) adopt(e *Exemption, b *Block) {
-	if b != nil {
-		a.exclude(e, b, func(other *Block) bool {
-			pausedWithIt := e.Subject == other.Target && other.postponed() && other.StartsAt.Equal(e.EndsAt)
-			return !pausedWithIt
-		})
-	}
-	if e.ID == "" {
-		e.ID = a.newExemptionID()
-	}
-	e.Actor, e.CreatedAt, e.Holder = cmp.Or(e.Actor, a.actor), soonest(e.CreatedAt, a.Time()), a.holderOfSubject(e)
-	a.changeExemption(nil, e, EventExemptionImported)
 }
