@@ -173,10 +173,10 @@ func TestEntriesThatComeAgainAreSkipped(t *testing.T) {
 
 // TestMalformedEntriesAreRefused: a malformed entry gets a refusal as its result. If it halted the store, no node could ever get past it.
 func TestMalformedEntriesAreRefused(t *testing.T) {
-	const deleteGuard, batch = 7, 15 // see ops
+	const deleteProtected, batch = 7, 15 // see ops
 	valid := encode(t, Command{Actor: "a", Key: "k", Op: onPrefix("198.51.100.7/32")})
 	prefixOf := func(b []byte) []byte {
-		return written(message(deleteGuard, message(1, b)))
+		return written(message(deleteProtected, message(1, b)))
 	}
 	cases := map[string][]byte{
 		"nothing":       nil,
@@ -300,7 +300,7 @@ func TestMarshalRefusesWhatHasNoForm(t *testing.T) {
 	}
 }
 
-func TestGuards(t *testing.T) {
+func TestProtectedPrefixes(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
 	log.ok(t, onPrefix("198.51.100.7/32"))
@@ -311,10 +311,10 @@ func TestGuards(t *testing.T) {
 	log.ok(t, PutProtected{Prefix: prefix("198.51.100.0/24"), Note: "office"})
 	g := log.ok(t, PutProtected{Prefix: prefix("203.0.113.0/24"), Note: ""}).Guard // inside b2, which stays in force
 	if g.Actor != "token:test" || g.Revision != log.index {
-		t.Errorf("guard is %+v", g)
+		t.Errorf("the protection is %+v", g)
 	}
 	if b, _ := s.View().Block("b2"); b.State != BlockActive {
-		t.Error("a guard lifted a block")
+		t.Error("a protection lifted a block")
 	}
 	log.refused(t, PutProtected{Prefix: prefix("0.0.0.0/0"), Note: ""}, CodeTooWide, "prefix")
 	log.refused(t, PutProtected{Prefix: netip.Prefix{}, Note: ""}, CodeInvalid, "prefix")
@@ -327,7 +327,7 @@ func TestGuards(t *testing.T) {
 	log.ok(t, onPrefix("198.51.100.7/32"))
 }
 
-func TestNodesGuardThemselves(t *testing.T) {
+func TestNodesProtectThemselves(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
 	before := s.View()
@@ -339,17 +339,17 @@ func TestNodesGuardThemselves(t *testing.T) {
 		t.Errorf("node is %+v", n)
 	}
 	if why := s.View().ProtectedMACs()[MAC{2, 1}]; why != "interface of node n1" {
-		t.Errorf("MAC is guarded as %q", why)
+		t.Errorf("MAC is protected as %q", why)
 	}
 	if len(before.ProtectedMACs()) != 0 || len(before.ProtectedPrefixes()) != len(BuiltinProtected()) {
 		t.Error("an earlier view changed")
 	}
 	if got := len(s.View().ProtectedPrefixes()); got != len(BuiltinProtected())+2 {
-		t.Errorf("%d prefixes are guarded", got)
+		t.Errorf("%d prefixes are protected", got)
 	}
 	log.ok(t, PutNode{Node{ID: "n1"}})
 	if len(s.View().ProtectedMACs()) != 0 {
-		t.Error("a node's old MACs are still guarded")
+		t.Error("a node's old MACs are still protected")
 	}
 	many := make([]netip.Addr, MaxNodeAddresses+1)
 	log.refused(t, PutNode{}, CodeInvalid, "id")

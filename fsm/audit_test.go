@@ -243,7 +243,7 @@ func TestARecordSaysWhoAskedForWhat(t *testing.T) {
 		t.Errorf("lifting went from %+v to %+v", before, after)
 	}
 	if records[3].After != nil || !strings.Contains(string(records[3].Before), "ours") {
-		t.Errorf("removing a guard went from %s to %s", records[3].Before, records[3].After)
+		t.Errorf("removing a protection went from %s to %s", records[3].Before, records[3].After)
 	}
 	if !strings.Contains(string(records[5].Asked), `{"vm":"nobody"}`) {
 		t.Errorf("a refused request is recorded as %s", records[5].Asked)

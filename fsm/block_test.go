@@ -129,13 +129,13 @@ func TestBlockRefusals(t *testing.T) {
 	log.ok(t, AddBlock{Target: Target{Prefix: prefix("198.51.100.0/24")}, Note: "two\nlines"})
 }
 
-func TestAGuardedVMCanBeBlocked(t *testing.T) {
+func TestAVMWithAProtectedAddressCanBeBlocked(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
 	log.ok(t, PutNode{Node{ID: "n1", Addresses: []netip.Addr{addr("192.0.2.1")}}})
 	vm := log.ok(t, running("v1", "n1", 1, "192.0.2.1", "203.0.113.1")).VM
 	if len(vm.NICs[0].Addresses) != 2 {
-		t.Errorf("a guarded address is not kept: %v", vm.NICs)
+		t.Errorf("a protected address is not kept: %v", vm.NICs)
 	}
 	log.ok(t, onVM("v1"))
 }
@@ -227,8 +227,8 @@ func running(id, node string, epoch uint64, addrs ...string) ObserveVM {
 	return op
 }
 
-// TestAGuardWithoutANote: the refusal does not quote an empty note.
-func TestAGuardWithoutANote(t *testing.T) {
+// TestAProtectionWithoutANote: the refusal does not quote an empty note.
+func TestAProtectionWithoutANote(t *testing.T) {
 	log := newLog(NewStore())
 	log.ok(t, DeclareVM{ID: "v1"})
 	log.ok(t, PutProtected{VM: "v1"})

@@ -179,8 +179,8 @@ func TestWideBlocksNeedConsent(t *testing.T) {
 	log.ok(t, DeclareVM{ID: "v9", Name: "n", Addresses: []netip.Prefix{prefix("10.4.0.0/23")}})
 }
 
-// TestGuardedVM: a protected VM can't be blocked, neither by its id nor by its addresses.
-func TestGuardedVM(t *testing.T) {
+// TestProtectedVM: a protected VM can't be blocked, neither by its id nor by its addresses.
+func TestProtectedVM(t *testing.T) {
 	log := newLog(NewStore())
 	log.ok(t, DeclareVM{ID: "v1", Name: "billing", Addresses: []netip.Prefix{prefix("198.51.100.7/32")}})
 	b := log.ok(t, onVM("v1")).Block
@@ -197,7 +197,7 @@ func TestGuardedVM(t *testing.T) {
 		log.refusedSaying(t, DeclareVM{ID: "v1", Addresses: []netip.Prefix{prefix("198.51.100.8/32"), prefix(more)}},
 			CodeGuardConflict, "addresses", held.ID)
 	}
-	if guards := log.stores[0].View().ProtectedPrefixes(); slices.ContainsFunc(guards,
+	if protected := log.stores[0].View().ProtectedPrefixes(); slices.ContainsFunc(protected,
 		func(g ProtectedPrefix) bool { return g.Prefix.Overlaps(held.Target.Prefix) }) {
 		t.Error("a refused declaration has protected an address that is blocked")
 	}
@@ -309,23 +309,23 @@ func TestImpact(t *testing.T) {
 	}
 	log.ok(t, PutProtected{Prefix: prefix("203.0.113.128/25"), Note: "office"})
 	if got, _ = s.View().Impact(Target{Prefix: prefix("203.0.113.0/24")}); len(got.Guards) != 1 || got.Guards[0].Why != "guard: office" {
-		t.Errorf("guards are %+v", got.Guards)
+		t.Errorf("protected prefixes are %+v", got.Guards)
 	}
 	log.ok(t, DeclareVM{ID: "v3", Owner: "a", Addresses: []netip.Prefix{prefix("198.51.100.2/32")}})
 	log.ok(t, DeclareVM{ID: "v4", Owner: "a", Addresses: []netip.Prefix{prefix("198.51.100.4/32")}})
 	log.ok(t, PutProtected{Prefix: prefix("198.51.100.2/32"), Note: "its name server"})
 	log.ok(t, PutProtected{VM: "v4"})
 	if got, _ = s.View().Impact(Target{VM: "v3"}); len(got.Guards) != 1 || got.Guards[0].Why != "guard: its name server" {
-		t.Errorf("guards of a VM are %+v", got.Guards)
+		t.Errorf("protected prefixes of a VM are %+v", got.Guards)
 	}
 	if got, _ = s.View().Impact(Target{Account: "a"}); len(got.Guards) != 2 || got.Guards[1].Why != "address of guarded VM v4" ||
 		got.CountVMs != 1 {
-		t.Errorf("an account's VMs are %v, its guards %+v", got.VMs, got.Guards)
+		t.Errorf("an account's VMs are %v, its protected prefixes %+v", got.VMs, got.Guards)
 	}
 }
 
-// TestGuardedAddressesAreNotHeld: a VM does not count as blocked because of an address that is protected.
-func TestGuardedAddressesAreNotHeld(t *testing.T) {
+// TestProtectedAddressesAreNotHeld: a VM does not count as blocked because of an address that is protected.
+func TestProtectedAddressesAreNotHeld(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
 	log.ok(t, running("v1", "n1", 1, "203.0.113.5", "198.51.100.5"))
@@ -343,7 +343,7 @@ func TestGuardedAddressesAreNotHeld(t *testing.T) {
 		}
 		v := s.View()
 		if got := held(v.Holding(v1)); !slices.Equal(got, c.want) || v.HoldCounts()["v1"] != len(c.want) {
-			t.Errorf("with the guard %q it is held by %v, %d in all; want %v", c.guard, got, v.HoldCounts()["v1"], c.want)
+			t.Errorf("with the protected prefix %q it is held by %v, %d in all; want %v", c.guard, got, v.HoldCounts()["v1"], c.want)
 		}
 	}
 }
@@ -365,7 +365,7 @@ func TestImpactNamesWhatElseHolds(t *testing.T) {
 	log.ok(t, PutProtected{Prefix: prefix("192.0.2.100/32"), Note: "office"})
 	got, _ := s.View().Impact(Target{List: "feed"})
 	if !slices.Equal(held(got.Overlaps), []string{"b1", "b2", "b3", "b4"}) || len(got.Guards) != 1 || got.Guards[0].Why != "guard: office" {
-		t.Errorf("a list overlaps with %v, its guards are %v", held(got.Overlaps), got.Guards)
+		t.Errorf("a list overlaps with %v, its protected prefixes are %v", held(got.Overlaps), got.Guards)
 	}
 }
 

@@ -351,7 +351,7 @@ func TestAHeldListDoesNotBecomeWideByItself(t *testing.T) {
 	log.ok(t, PutProtected{VM: "v2"})
 	log.upload(t, "feed", "10.0.0.0/20")
 	log.refused(t, AddBlock{Target: Target{List: "feed"}}, CodeTooMany, "target")
-	log.upload(t, "feed", "10.0.0.0/24", "192.0.2.1/32", "192.0.2.3/32") // one VM is guarded
+	log.upload(t, "feed", "10.0.0.0/24", "192.0.2.1/32", "192.0.2.3/32") // one VM is protected
 	b := log.ok(t, AddBlock{Target: Target{List: "feed"}, StartsAt: log.time.Add(1e12)}).Block
 	before := content(s.View(), "feed")
 

@@ -175,10 +175,10 @@ func (m *model) addBlock(op AddBlock) Result {
 			return no(CodeAmbiguous, "target.vm")
 		}
 		target = Target{VM: ids[0]}
-		if _, guarded := m.guards[guardName(Protected{VM: target.VM})]; guarded {
+		if _, protected := m.guards[protectedName(Protected{VM: target.VM})]; protected {
 			return no(CodeGuardConflict, "target.vm")
 		}
-	case target.Prefix.IsValid() && m.guarded(op.Target.Prefix):
+	case target.Prefix.IsValid() && m.isProtected(op.Target.Prefix):
 		return no(CodeGuardConflict, "target.prefix")
 	}
 	b := Block{
@@ -224,12 +224,12 @@ func (m *model) addBlock(op AddBlock) Result {
 func (m *model) tooMany(t Target) bool {
 	var touched uint64
 	for id, vm := range m.vms {
-		_, guarded := m.guards[guardName(Protected{VM: id})]
+		_, protected := m.guards[protectedName(Protected{VM: id})]
 		hit := t.Account != "" && vm.Owner == t.Account
 		for _, p := range vm.AllAddresses() {
 			hit = hit || t.Prefix.IsValid() && t.Prefix.Overlaps(p)
 		}
-		if hit && !guarded && vm.State != VMGone {
+		if hit && !protected && vm.State != VMGone {
 			touched++
 		}
 	}
@@ -238,7 +238,7 @@ func (m *model) tooMany(t Target) bool {
 		size = sizeOf(t.Prefix)
 	}
 	for id, vm := range m.vms {
-		if _, guarded := m.guards[guardName(Protected{VM: id})]; !guarded && vm.State != VMGone &&
+		if _, protected := m.guards[protectedName(Protected{VM: id})]; !protected && vm.State != VMGone &&
 			(t.VM == id || t.Account != "" && vm.Owner == t.Account) {
 			size = max(size, declared(vm))
 		}
@@ -397,8 +397,8 @@ func (m *model) holding(vm VM) []Block {
 			}
 		}
 		for _, p := range vm.AllAddresses() {
-			guarded := slices.ContainsFunc(m.guardedPrefixes(), func(g netip.Prefix) bool { return inside(p, g) })
-			holds = holds || b.Target.Prefix.IsValid() && b.Target.Prefix.Overlaps(p) && !guarded
+			protected := slices.ContainsFunc(m.protectedPrefixes(), func(g netip.Prefix) bool { return inside(p, g) })
+			holds = holds || b.Target.Prefix.IsValid() && b.Target.Prefix.Overlaps(p) && !protected
 		}
 		if holds {
 			out = append(out, b)
@@ -409,9 +409,10 @@ func (m *model) holding(vm VM) []Block {
 
 // share reports whether kernels can't tell the packets of two VMs apart, because the VMs have overlapping addresses that are not protected.
 func (m *model) share(a, b VM) bool {
-	guards := m.guardedPrefixes()
+	protected := m.protectedPrefixes()
 	for _, p := range a.AllAddresses() {
-		if !slices.ContainsFunc(guards, func(g netip.Prefix) bool { return inside(p, g) }) && slices.ContainsFunc(b.AllAddresses(), p.Overlaps) {
+		if !slices.ContainsFunc(protected, func(g netip.Prefix) bool { return inside(p, g) }) &&
+			slices.ContainsFunc(b.AllAddresses(), p.Overlaps) {
 			return true
 		}
 	}

@@ -16,7 +16,7 @@ type model struct {
 	actor      string
 	nodes      map[string]Node
 	vms        map[string]VM
-	guards     map[string]Protected // by guardName
+	guards     map[string]Protected // by protectedName
 	accounts   map[string]Account
 	objects    map[[2]string]Object // by kind and id
 	settings   Settings
@@ -144,7 +144,7 @@ func (m *model) op(op Op) Result {
 		r.Settings = &settings
 	case DeclareVM:
 		for _, p := range op.Addresses {
-			if slices.ContainsFunc(m.fixedGuards(), p.Overlaps) && !isLinkLocal(p) {
+			if slices.ContainsFunc(m.alwaysProtected(), p.Overlaps) && !isLinkLocal(p) {
 				return no(CodeGuardConflict, "addresses")
 			}
 		}
@@ -167,7 +167,7 @@ func (m *model) op(op Op) Result {
 		if op.SourceGuard != "" {
 			vm.SourceGuard = map[AntiSpoofing]AntiSpoofing{"on": "on", "off": "off", "report": "report"}[op.SourceGuard]
 		}
-		if _, guarded := m.guards[guardName(Protected{VM: op.ID})]; guarded {
+		if _, protected := m.guards[protectedName(Protected{VM: op.ID})]; protected {
 			for _, b := range m.blocks {
 				for _, p := range vm.Declared {
 					if !b.State.Over() && inside(b.Target.Prefix, p) && !slices.Contains(old.Declared, p) {
@@ -180,8 +180,8 @@ func (m *model) op(op Op) Result {
 			free := known && declared(old) > limit
 			accountFree := false
 			for _, o := range m.vms {
-				_, guarded := m.guards[guardName(Protected{VM: o.ID})]
-				accountFree = accountFree || o.Owner == vm.Owner && declared(o) > limit && !guarded && o.State != VMGone
+				_, protected := m.guards[protectedName(Protected{VM: o.ID})]
+				accountFree = accountFree || o.Owner == vm.Owner && declared(o) > limit && !protected && o.State != VMGone
 			}
 			for _, b := range m.blocks {
 				if !b.State.Over() && (b.Target.VM == vm.ID && !free || vm.Owner != "" && b.Target.Account == vm.Owner && !accountFree) {
@@ -198,7 +198,7 @@ func (m *model) op(op Op) Result {
 		return m.observe(op)
 	case ForgetVM:
 		vm, known := m.vms[op.ID]
-		_, guarded := m.guards[guardName(Protected{VM: op.ID})]
+		_, protected := m.guards[protectedName(Protected{VM: op.ID})]
 		switch {
 		case !known:
 			return no(CodeNotFound, "id")
@@ -206,7 +206,7 @@ func (m *model) op(op Op) Result {
 			return no(CodeRevision, "if_revision")
 		case vm.State == VMRunning || vm.State == VMMigrating:
 			return no(CodeConflict, "id")
-		case guarded:
+		case protected:
 			return no(CodeGuardConflict, "id")
 		}
 		delete(m.vms, op.ID)
@@ -226,7 +226,7 @@ func (m *model) op(op Op) Result {
 	case PutProtected:
 		id := op.VM
 		if id != "" {
-			if _, known := m.guards[guardName(Protected{VM: id})]; !known {
+			if _, known := m.guards[protectedName(Protected{VM: id})]; !known {
 				ids := m.resolve(id)
 				switch {
 				case len(ids) == 0:
@@ -237,7 +237,7 @@ func (m *model) op(op Op) Result {
 				id = ids[0]
 			}
 		}
-		guard := Protected{Prefix: op.Prefix, VM: id, Note: op.Note, Actor: m.actor, Revision: m.index}
+		protection := Protected{Prefix: op.Prefix, VM: id, Note: op.Note, Actor: m.actor, Revision: m.index}
 		for _, b := range m.blocks {
 			field := "prefix"
 			held := inside(b.Target.Prefix, op.Prefix)
@@ -252,15 +252,15 @@ func (m *model) op(op Op) Result {
 				return no(CodeConflict, field)
 			}
 		}
-		g, known := m.guards[guardName(guard)]
+		g, known := m.guards[protectedName(protection)]
 		if !known || g.Note != op.Note {
-			g = guard
-			m.guards[guardName(guard)] = g
+			g = protection
+			m.guards[protectedName(protection)] = g
 			m.emit(Event{Type: EventGuardAdded, Guard: &g})
 		}
 		r.Guard = &g
 	case DeleteProtected:
-		name, field := guardName(Protected{Prefix: op.Prefix, VM: op.VM}), "prefix"
+		name, field := protectedName(Protected{Prefix: op.Prefix, VM: op.VM}), "prefix"
 		g, known := m.guards[name]
 		if op.VM != "" && !known {
 			field = "vm"
@@ -271,7 +271,7 @@ func (m *model) op(op Op) Result {
 			case len(ids) > 1:
 				return no(CodeAmbiguous, "vm")
 			}
-			name = guardName(Protected{VM: ids[0]})
+			name = protectedName(Protected{VM: ids[0]})
 			g, known = m.guards[name]
 		}
 		if !known {
@@ -284,7 +284,7 @@ func (m *model) op(op Op) Result {
 	return r
 }
 
-func guardName(g Protected) string {
+func protectedName(g Protected) string {
 	if g.VM != "" {
 		return "vm " + g.VM
 	}
@@ -464,7 +464,7 @@ func (m *model) resolve(ref string) []string {
 	return ids
 }
 
-func (m *model) fixedGuards() []netip.Prefix {
+func (m *model) alwaysProtected() []netip.Prefix {
 	var all []netip.Prefix
 	for _, g := range BuiltinProtected() {
 		all = append(all, g.Prefix)
@@ -483,8 +483,8 @@ func (m *model) fixedGuards() []netip.Prefix {
 	return all
 }
 
-func (m *model) guardedPrefixes() []netip.Prefix {
-	all := m.fixedGuards()
+func (m *model) protectedPrefixes() []netip.Prefix {
+	all := m.alwaysProtected()
 	for _, g := range m.guards {
 		if vm, ok := m.vms[g.VM]; ok {
 			all = append(all, vm.AllAddresses()...)
@@ -494,8 +494,8 @@ func (m *model) guardedPrefixes() []netip.Prefix {
 	return all
 }
 
-func (m *model) guarded(p netip.Prefix) bool {
-	return slices.ContainsFunc(m.guardedPrefixes(), p.Overlaps)
+func (m *model) isProtected(p netip.Prefix) bool {
+	return slices.ContainsFunc(m.protectedPrefixes(), p.Overlaps)
 }
 
 func inside(p, of netip.Prefix) bool {

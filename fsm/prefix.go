@@ -42,7 +42,7 @@ func ParsePrefix(field, s string) (netip.Prefix, *Error) {
 	return p, nil
 }
 
-// CheckPrefix refuses prefixes that can't be blocked, declared or guarded in any state.
+// CheckPrefix refuses prefixes that can't be blocked, declared or protected in any state.
 func CheckPrefix(field string, p netip.Prefix) *Error {
 	switch {
 	case !p.IsValid():

@@ -34,7 +34,7 @@ func BuiltinProtected() []ProtectedPrefix {
 }
 
 // protectedSet is an index of all protected prefixes, VMs and hardware addresses. The writer or a reader builds it when it is first needed.
-// A change of a node, a protected VM or a guard replaces it by an empty one.
+// A change of a node, a protected VM or a protection replaces it by an empty one.
 type protectedSet struct {
 	once  sync.Once
 	list  []ProtectedPrefix // the built-in ones, those of nodes and operators, and the addresses of protected VMs

@@ -69,7 +69,7 @@ func (b *rebuild) run() error {
 		{h.Nodes, objects(b, &a.nodes, a.setNode, func(n *Node) []byte { return []byte(n.ID) })},
 		{h.VMs, objects(b, &a.vms, a.setVM, func(vm *VM) []byte { return keyIf(checkID("id", vm.ID) == nil, vm.ID) })},
 		{h.Blocks, objects(b, &a.blocks, a.setBlock, b.blockKey)},
-		{h.Guards, objects(b, &a.guards, a.setGuard, guardKey)},
+		{h.Guards, objects(b, &a.guards, a.setProtected, protectedKey)},
 		{h.Accounts, objects(b, &a.accounts, a.setAccount, func(acct *Account) []byte { return []byte(acct.ID) })},
 		{h.Lists, b.list}, {h.Uploads, b.upload}, {h.Fleets, b.fleet},
 		{h.JoinTokens, objects(b, &a.joinTokens, a.setJoinToken, func(t *JoinToken) []byte { return []byte(t.ID) })},

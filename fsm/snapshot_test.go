@@ -88,7 +88,7 @@ func TestReloadDoesNotDecodeTheHistory(t *testing.T) {
 			}
 		})
 	}
-	// The item and the event of each change have a guard with a note.
+	// The item and the event of each change have a protected prefix with a note.
 	if all, few := allocations((*Store).Restore), allocations((*Store).Reload); few > all-4*changes {
 		t.Errorf("Reload allocates %.0f times, Restore %.0f times", few, all)
 	}

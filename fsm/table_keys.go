@@ -38,12 +38,12 @@ func addressKey(p netip.Prefix, vm string) []byte {
 	return append(appendPrefixKey(make([]byte, 0, prefixKeyBytes+len(vm)), p), vm...)
 }
 
-// vmGuardKey comes after the keys of all prefixes.
-func vmGuardKey(vm string) []byte { return append([]byte{'v'}, vm...) }
+// protectedVMKey comes after the keys of all prefixes.
+func protectedVMKey(vm string) []byte { return append([]byte{'v'}, vm...) }
 
-func guardKey(g *Protected) []byte {
+func protectedKey(g *Protected) []byte {
 	if g.VM != "" {
-		return vmGuardKey(g.VM)
+		return protectedVMKey(g.VM)
 	}
 	return appendPrefixKey(nil, g.Prefix)
 }

@@ -177,8 +177,8 @@ func TestSameContentChangesNothing(t *testing.T) {
 	declare := DeclareVM{ID: "v1", Name: "web", Addresses: []netip.Prefix{prefix("203.0.113.9/32"), prefix("203.0.113.8/32")}}
 	observe := running("v2", "n1", 1, "203.0.113.5", "203.0.113.4")
 	node := PutNode{Node{ID: "n1", Addresses: []netip.Addr{addr("192.0.2.2"), addr("192.0.2.1")}}}
-	guard := PutProtected{Prefix: prefix("192.0.2.0/24"), Note: "x"}
-	for _, op := range []Op{declare, observe, node, guard} {
+	protection := PutProtected{Prefix: prefix("192.0.2.0/24"), Note: "x"}
+	for _, op := range []Op{declare, observe, node, protection} {
 		first := log.ok(t, op)
 		before := s.View()
 		log.actor = "token:other"
@@ -295,15 +295,15 @@ func TestVMsAreListed(t *testing.T) {
 	}
 }
 
-// TestSourceGuardOfAVM: anti-spoofing is set for a VM or for the fleet. A declaration without this setting does not change it.
-func TestSourceGuardOfAVM(t *testing.T) {
+// TestAntiSpoofingOfAVM: anti-spoofing is set for a VM or for the fleet. A declaration without this setting does not change it.
+func TestAntiSpoofingOfAVM(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
-	check := func(what string, want AntiSpoofing, guarded bool) {
+	check := func(what string, want AntiSpoofing, enforced bool) {
 		t.Helper()
 		vm, ok := s.View().VM("v1")
-		if !ok || vm.SourceGuard != want || s.View().SourceGuarded(vm) != guarded {
-			t.Errorf("%s: %+v, guarded %t", what, vm, s.View().SourceGuarded(vm))
+		if !ok || vm.SourceGuard != want || s.View().SourceGuarded(vm) != enforced {
+			t.Errorf("%s: %+v, anti-spoofing %t", what, vm, s.View().SourceGuarded(vm))
 		}
 	}
 	settings := DefaultSettings()
