@@ -45,8 +45,8 @@ const (
 )
 
 // oldBehaviourEnds returns, for each old behaviour, the first format without it.
-func oldBehaviourEnds() [oldBehaviourCount]uint32 {
-	return [...]uint32{
+func oldBehaviourEnds() [oldBehaviourCount]uint8 {
+	return [...]uint8{
 		// PutObject allowed 50,000 objects of all kinds together.
 		fiftyThousandObjects: 8,
 		// AddBlock refused PublicOnly, except for a limit of a VM or an account.
@@ -101,14 +101,14 @@ func oldBehaviourEnds() [oldBehaviourCount]uint32 {
 }
 
 // before reports whether the log is still in a format that has an old behaviour.
-func (s *state) before(old oldBehaviour) bool { return s.format < s.endOf[old] }
+func (s *state) before(old oldBehaviour) bool { return s.format < uint32(s.endOf[old]) }
 
 // raiseFormat makes the format of an entry that of the log, unless the log has a higher one.
 func (a *applier) raiseFormat(format uint32) {
 	if format == 1 { // snapshots and the state hash have it as 0, because format 1 had no such field
 		return
 	}
-	migrates := a.before(noExemptions) && format >= a.endOf[noExemptions]
+	migrates := a.before(noExemptions) && format >= uint32(a.endOf[noExemptions])
 	a.format = max(a.format, format)
 	if migrates {
 		a.actor, a.name, a.from, a.via = "schedule:upgrade", "", "", ""

@@ -14,7 +14,7 @@ import (
 const ObjectException = "exception"
 
 // HasExemptions reports whether the state has been migrated. That of an old backup or data directory may not be.
-func (v *View) HasExemptions() bool { return v.format >= v.endOf[noExemptions] }
+func (v *View) HasExemptions() bool { return v.format >= uint32(v.endOf[noExemptions]) }
 
 // exemptionIn returns the exemption that an object of the kind ObjectException stands for, and nil for any other object. That of a VM has
 // the VM's owner as its Holder, because it ends with any change of the owner.

@@ -92,7 +92,7 @@ func (l *oldLog) replay(t *testing.T, start state) (results []string, hash strin
 	return results, s.View().Hash()
 }
 
-func endOf(old oldBehaviour) uint32 { return oldBehaviourEnds()[old] }
+func endOf(old oldBehaviour) uint32 { return uint32(oldBehaviourEnds()[old]) }
 
 // sources returns the package's files without its tests, by name.
 func sources(t *testing.T) map[string]string {
@@ -144,7 +144,7 @@ func TestEachOldBehaviourHasLogsThatNeedIt(t *testing.T) {
 				if results, hash := l.replay(t, start); hash != l.hash || !slices.Equal(results, l.results) {
 					t.Fatalf("the hash is %s and the results are %q, want %s and %q", hash, results, l.hash, l.results)
 				}
-				start.endOf[old] = wrongEnd
+				start.endOf[old] = uint8(wrongEnd)
 				results, hash := l.replay(t, start)
 				noticed := hash != l.hash
 				if old == listRefusalHasOneReason { // the hash leaves out the wording of refusals
