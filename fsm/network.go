@@ -65,9 +65,3 @@ func (v *View) Private(p netip.Prefix) bool {
 
 // ObjectQuota is the kind of the objects that hold traffic quotas. feature/quota writes them.
 const ObjectQuota = "quota"
-
-// Public reports whether packets between two addresses are public traffic. They are unless both addresses are private. It is only
-// meant for global unicast addresses: internal/state/addrscope also classifies multicast and link-local traffic.
-func (v *View) Public(a, b netip.Addr) bool {
-	return !v.Private(netip.PrefixFrom(a, a.BitLen())) || !v.Private(netip.PrefixFrom(b, b.BitLen()))
-}

@@ -112,12 +112,6 @@ func (s PrefixSet) of(p netip.Prefix) prefixBlocks {
 	return s.v6
 }
 
-// Contains reports whether p itself is in the set.
-func (s PrefixSet) Contains(p netip.Prefix) bool {
-	around, ok := s.Covering(p)
-	return ok && around == p
-}
-
 // Covering returns the prefix of the set that is equal to p or contains it.
 func (s PrefixSet) Covering(p netip.Prefix) (netip.Prefix, bool) {
 	if !p.IsValid() {

@@ -140,9 +140,6 @@ func TestPrefixSetIsASet(t *testing.T) {
 			if ok != (i >= 0) || ok && around != want[i] {
 				t.Fatalf("Covering(%s) = %s, %t", p, around, ok)
 			}
-			if s.Contains(p) != slices.Contains(want, p) {
-				t.Fatalf("Contains(%s) = %t", p, s.Contains(p))
-			}
 			var inside []netip.Prefix
 			for _, o := range want {
 				if o.Bits() >= p.Bits() && o.Overlaps(p) {
