@@ -175,7 +175,10 @@ func TestEachOldBehaviourIsAskedForInOnePlace(t *testing.T) {
 func TestOnlyOldDataComparesTheFormat(t *testing.T) {
 	comparison := regexp.MustCompile(`(\.format|\.Format\(\)|\.Writes\(\)|cmd\.Version) (<|>|==|!=).*`)
 	for name, text := range sources(t) {
-		if found := comparison.FindString(text); found != "" && name != "upgrade.go" && !strings.HasPrefix(name, "olddata") {
+		if name == "upgrade.go" || name == "floor.go" || strings.HasPrefix(name, "olddata") { // the first two decide what may be written
+			continue
+		}
+		if found := comparison.FindString(text); found != "" {
 			t.Errorf("%s has %q; add an oldBehaviour instead", name, found)
 		}
 	}
