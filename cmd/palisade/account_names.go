@@ -14,7 +14,7 @@ import (
 // accountNames looks up customers' names by account. It is nil unless the output is a terminal, because programs expect bare ids.
 type accountNames func(ids []string) map[string]string
 
-// accountNamesFromAPI returns a lookup that ignores errors: older nodes and some roles have no names, and the ids are enough.
+// accountNamesFromAPI returns a lookup that ignores errors: some roles have no names, and the ids are enough.
 func (g *Globals) accountNamesFromAPI(ctx context.Context) accountNames {
 	return func(ids []string) map[string]string {
 		api, err := g.quietClient()

@@ -182,7 +182,7 @@ func (c *ExemptionRmCmd) Run(ctx context.Context, t console.Terminal, api *clien
 }
 
 // printExemptionsOf adds a line for each exemption to the description of a VM, an account or a block. It adds none if the caller may not
-// list exemptions, or the agent is too old to have them.
+// list exemptions.
 func printExemptionsOf(ctx context.Context, t console.Terminal, api *client.Client, f client.ExemptionFilter, label string) error {
 	if t.JSON() {
 		return nil

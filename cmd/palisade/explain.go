@@ -3,6 +3,7 @@ package main
 import (
 	"cmp"
 	"context"
+	"errors"
 	"strconv"
 	"strings"
 
@@ -48,8 +49,7 @@ func (c *ExplainCmd) Run(ctx context.Context, t console.Terminal, api *client.Cl
 // error, because scripts look for a verdict in standard output.
 func printVerdicts(t console.Terminal, e *client.Explanation) error {
 	if len(e.Connections) < 2 {
-		t.Note("this node has an older version, which does not check the replies\n")
-		return printNodeVerdicts(t, e.Nodes, e.Silent)
+		return errors.New("the node's answer lacks the connections")
 	}
 	asked, opposite := e.Connections[0], e.Connections[1]
 	t.Note("connections %s, with their replies:\n", connectionEnds(asked))
@@ -148,7 +148,7 @@ func printHolds(t console.Terminal, e *client.Explanation) error {
 // printCauses prints the state of a VM and what ends its blocks, unless it is simply online. It reports whether any block applies.
 // These lines go to standard error, because scripts read the table of blocks from the second line of standard output.
 func printCauses(t console.Terminal, r *client.Restriction) bool {
-	if r == nil || r.Details == nil { // the node has an older version
+	if r == nil || r.Details == nil {
 		return false
 	}
 	if text := r.Text(); text != "online" {

@@ -17,7 +17,6 @@ func retryOnConflict(write client.Write, readAndWrite func(client.Write) error) 
 		if !refused || p.Code != wire.CodeRevision || write.Preview != nil || attempt == maxAttempts { // a dry run would print twice
 			return err
 		}
-		write.Key = "" // an older agent keeps the refusal under this idempotency key
 	}
 }
 

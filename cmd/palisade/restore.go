@@ -15,7 +15,6 @@ import (
 	"github.com/palisade/palisade/internal/linux/datadir"
 	"github.com/palisade/palisade/internal/node/backup"
 	"github.com/palisade/palisade/internal/node/filestore"
-	"github.com/palisade/palisade/internal/state/sharedconfig"
 	"github.com/palisade/palisade/internal/util/console"
 )
 
@@ -109,9 +108,7 @@ func (c *RestoreCmd) propose(ctx context.Context, g *Globals, n *newNode, p *age
 	for _, r := range p.Returns {
 		out.Returning = append(out.Returning, r.String())
 	}
-	if fleet := sharedconfig.OfFleet(content.Store.View()); len(fleet) > 0 { // a backup of an earlier release has no keys
-		out.ConfigDiffers = n.SharedKeys().ComparedIn(content.Store.View().Format()).Differences(fleet)
-	}
+	out.ConfigDiffers = configDifferences(n.SharedKeys(), content)
 	if !g.JSON() {
 		c.printPlan(g, p, content.Files, prefixes)
 		for _, line := range out.ConfigDiffers {

@@ -96,7 +96,7 @@ func askInventory(ctx context.Context, api *client.Client, node string) (seen ag
 	}
 	_, value, found := strings.Cut(metrics.String(), "\npalisade_inventory_running_vms ")
 	if !found {
-		return seen, errors.New("it is an older version")
+		return seen, errors.New("its metrics lack palisade_inventory_running_vms")
 	}
 	if value, _, _ = strings.Cut(value, "\n"); value == "NaN" {
 		if !inventoryFailing.MatchString(metrics.String()) { // the status has the reason, but costs a question to every node

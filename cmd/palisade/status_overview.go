@@ -38,7 +38,7 @@ func showStatus(ctx context.Context, g *Globals, s client.Status, err error) err
 	return show(g, full, nil, func(s *fullStatus) error { return printStatus(g, s) })
 }
 
-// optionalDocument returns nil after any error, because "palisade status" must also work with an older agent or a failed feature.
+// optionalDocument returns nil after any error, because "palisade status" must also work with a failed feature.
 func optionalDocument[T any](ctx context.Context, api *client.Client, path string) *T {
 	ctx, cancel := context.WithTimeout(ctx, overviewTimeout)
 	defer cancel()

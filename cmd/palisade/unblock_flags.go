@@ -61,7 +61,7 @@ func (f *UnblockFlags) request(target string) wire.UnblockRequest {
 }
 
 func sendUnblock(ctx context.Context, api *client.Client, id string, r wire.UnblockRequest, w client.Write) (client.Written, error) {
-	if r == (wire.UnblockRequest{}) { // agents of every release can do this
+	if r == (wire.UnblockRequest{}) {
 		return api.LiftBlock(ctx, id, w)
 	}
 	return api.Unblock(ctx, id, r, w)

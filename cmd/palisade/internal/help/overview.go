@@ -92,7 +92,7 @@ func All(w io.Writer, root *kong.Node) {
 func Reference(w io.Writer, root *kong.Node) {
 	fmt.Fprintf(w, "# Commands\n\nThis page is generated: `go test ./cmd/palisade -run Reference -update`.\n\n%s\n\n", root.Help)
 	fmt.Fprintf(w, "`add` and `create` mean the same, and so do `rm`, `remove` and `delete`, and `ls` and `list`. A noun can be in the plural, "+
-		"and alone it lists. Some commands and flags also have [older names](glossary.md#aliases).\n\n## Flags of every command\n\n")
+		"and alone it lists. Some values also have [other names](glossary.md#aliases).\n\n## Flags of every command\n\n")
 	arguments(w, root)
 	titles, commands := grouped(root)
 	for _, title := range titles {

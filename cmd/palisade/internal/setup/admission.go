@@ -35,10 +35,10 @@ func (c *checker) admission(ctx context.Context) *agent.CallBack {
 	case none == nil && !id.Expired():
 		c.add("admission", Failed, "this node belongs to the fleet %s already; to join another, move %s aside", id.Fleet(), cfg.DataDir)
 	case back == nil:
-		c.add("ports in", Warning, "not tried: %s does not call back; it has admitted this node before, or its version is older", c.Member)
+		c.add("ports in", Warning, "not tried: %s does not call back; it has admitted this node before", c.Member)
 	}
 	if back != nil && back.Config != nil {
-		for _, line := range cfg.SharedKeys().ComparedIn(back.Format).Differences(*back.Config) {
+		for _, line := range cfg.SharedKeys().Differences(*back.Config) {
 			c.add("config", Warning, "%s; copy that section from another node's config, and restart the agent", line)
 		}
 	}

@@ -28,12 +28,10 @@ func PickPrefixes(ctx context.Context, cfg *agent.Config, o agent.JoinOptions) (
 		return nil, nil, nil
 	}
 	back, err := agent.AskForCallBack(ctx, *cfg, o)
-	usage := &idscope.Usage{} // a member of an earlier release knows no scopes
+	var usage *idscope.Usage
 	switch {
-	case back != nil && (err == nil || (&agent.RefusedError{Err: err}).Retired()): // then the join takes another node id
-		if back.IDs != nil {
-			usage = back.IDs
-		}
+	case back != nil && back.IDs != nil && (err == nil || (&agent.RefusedError{Err: err}).Retired()): // then the join takes another node id
+		usage = back.IDs
 	case isRefusal(err):
 		return nil, nil, nil
 	default: // without an error, an interrupted join has used the token, and has picked the prefixes before
