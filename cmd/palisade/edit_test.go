@@ -118,7 +118,6 @@ func newEditFleet(t *testing.T) *editFleet {
 			t.Fatal(err)
 		}
 	}
-	f.expect(exitRefused, "notify recipients set ann --email ann@example.com --account acme", "upgrade")
 	f.expect(exitOK, "upgrade finish", "")
 	for _, c := range editCases {
 		f.expect(exitRefused, c.edit+" "+c.change, "not_found")

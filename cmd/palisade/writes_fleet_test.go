@@ -41,7 +41,7 @@ type writeWalk struct {
 }
 
 func newWriteWalk(t *testing.T) *writeWalk {
-	w := &writeWalk{Fleet: apitest.NewUpgraded(t, 12), t: t, answers: map[string]fsm.Answerer{}, variables: map[string]string{
+	w := &writeWalk{Fleet: apitest.NewUpgraded(t, fsm.Format-1), t: t, answers: map[string]fsm.Answerer{}, variables: map[string]string{
 		"image": imageArchive(t), "volume": volumeArchive(t), "now": time.Now().UTC().Format(time.RFC3339),
 		"host_hash": fmt.Sprintf("%x", sha256.Sum256([]byte(walkHostKey))),
 	}}
