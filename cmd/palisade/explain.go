@@ -78,15 +78,15 @@ func printNodeVerdicts(t console.Terminal, nodes []wire.NodeExplanation, silent 
 	verdicts := newTable(t, "NODE", "VERDICT", "WHY")
 	blocks := newTable(t, "NODE", "BLOCK", "KIND", "DIRECTION", "BY", "REASON", "SINCE", "DROPPED")
 	some := false
-	var guards, exemptions guardReasons
+	var guards, exemptions protectionReasons
 	for _, n := range nodes {
 		verdicts.row(n.Node, n.Verdict, n.Why)
 		for _, guard := range n.Guards {
-			guarded, why, _ := strings.Cut(guard, ": ")
+			target, why, _ := strings.Cut(guard, ": ")
 			if strings.HasPrefix(why, "exemption ") {
-				exemptions.add(guarded, why)
+				exemptions.add(target, why)
 			} else {
-				guards.add(guarded, why)
+				guards.add(target, why)
 			}
 		}
 		for _, h := range n.Holds {
@@ -100,7 +100,7 @@ func printNodeVerdicts(t console.Terminal, nodes []wire.NodeExplanation, silent 
 	if err := verdicts.flush(); err != nil {
 		return err
 	}
-	guards.each(func(guarded, why string) { printf(t, "protected: %s (%s)\n", cell(guarded), why) })
+	guards.each(func(target, why string) { printf(t, "protected: %s (%s)\n", cell(target), why) })
 	exemptions.each(func(address, why string) { printf(t, "exempt: %s (%s)\n", cell(address), why) })
 	if !some {
 		return nil

@@ -40,26 +40,26 @@ func (c *VersionCmd) Run(_ context.Context, t console.Terminal) error {
 type cli struct {
 	Globals
 
-	Agent     AgentCmd    `cmd:"" help:"Run the agent of this node. For its logs: journalctl -u palisade."`
-	Boot      BootCmd     `cmd:"" help:"Load this node's saved blocks, lists and other restrictions, before the network starts."`
-	Block     BlockCmd    `cmd:"" help:"Block VMs, addresses, accounts and lists, now or later; list and lift blocks."`
-	Unblock   UnblockCmd  `cmd:"" several:"" help:"Unblock (unsuspend, unban) a VM, an address or an account: now, at a time, or for a while."`
-	Schedule  ScheduleCmd `cmd:"" list:"at" help:"List the blocks that will start or end automatically, soonest first."`
-	VM        VMCmd       `cmd:"" name:"vm" help:"Show and declare VMs."`
-	Account   AccountCmd  `cmd:"" help:"Show and set customers' accounts, their own pages, and the tokens for their apps."`
-	List      ListCmd     `cmd:"" help:"Show, put and change lists of prefixes."`
-	Protected GuardCmd    `cmd:"" help:"Show and set protected prefixes and VMs, which can never be blocked."`
-	Settings  SettingsCmd `cmd:"" help:"Show and set the fleet's settings."`
-	Config    configCmd   `cmd:"" help:"Keep the fleet's configuration in one file: export, compare and apply it."`
-	Token     TokenCmd    `cmd:"" help:"Show, create and delete API tokens."`
-	User      UserCmd     `cmd:"" help:"Show, create, change and delete the users that log in with a password."`
-	Session   SessionCmd  `cmd:"" help:"Show and end logins."`
-	Node      NodeCmd     `cmd:"" help:"Show the nodes of the fleet."`
-	Explain   ExplainCmd  `cmd:"" help:"Say what happens to a packet and why, or which blocks apply to a VM."`
-	Audit     AuditCmd    `cmd:"" help:"Show, export and verify the audit log, which records every change."`
-	Events    EventCmd    `cmd:"" help:"Follow all changes as they happen."`
-	Status    StatCmd     `cmd:"" help:"Show the status of this node, and of the fleet as it sees it."`
-	Debug     DebugCmd    `cmd:"" help:"Find out what is wrong with a node."`
+	Agent     AgentCmd     `cmd:"" help:"Run the agent of this node. For its logs: journalctl -u palisade."`
+	Boot      BootCmd      `cmd:"" help:"Load this node's saved blocks, lists and other restrictions, before the network starts."`
+	Block     BlockCmd     `cmd:"" help:"Block VMs, addresses, accounts and lists, now or later; list and lift blocks."`
+	Unblock   UnblockCmd   `cmd:"" several:"" help:"Unblock (unsuspend, unban) a VM, an address or an account: now, at a time, or for a while."`
+	Schedule  ScheduleCmd  `cmd:"" list:"at" help:"List the blocks that will start or end automatically, soonest first."`
+	VM        VMCmd        `cmd:"" name:"vm" help:"Show and declare VMs."`
+	Account   AccountCmd   `cmd:"" help:"Show and set customers' accounts, their own pages, and the tokens for their apps."`
+	List      ListCmd      `cmd:"" help:"Show, put and change lists of prefixes."`
+	Protected ProtectedCmd `cmd:"" help:"Show and set protected prefixes and VMs, which can never be blocked."`
+	Settings  SettingsCmd  `cmd:"" help:"Show and set the fleet's settings."`
+	Config    configCmd    `cmd:"" help:"Keep the fleet's configuration in one file: export, compare and apply it."`
+	Token     TokenCmd     `cmd:"" help:"Show, create and delete API tokens."`
+	User      UserCmd      `cmd:"" help:"Show, create, change and delete the users that log in with a password."`
+	Session   SessionCmd   `cmd:"" help:"Show and end logins."`
+	Node      NodeCmd      `cmd:"" help:"Show the nodes of the fleet."`
+	Explain   ExplainCmd   `cmd:"" help:"Say what happens to a packet and why, or which blocks apply to a VM."`
+	Audit     AuditCmd     `cmd:"" help:"Show, export and verify the audit log, which records every change."`
+	Events    EventsCmd    `cmd:"" help:"Follow all changes as they happen."`
+	Status    StatusCmd    `cmd:"" help:"Show the status of this node, and of the fleet as it sees it."`
+	Debug     DebugCmd     `cmd:"" help:"Find out what is wrong with a node."`
 
 	Exemption ExemptionCmd `cmd:"" help:"Let a VM, an account or an address through, despite the blocks for one cause."`
 

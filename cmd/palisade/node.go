@@ -140,13 +140,13 @@ func clockText(ms *float64) string {
 	return fmt.Sprintf("%+.1f ms", math.Round(*ms*10)/10+0) // adding zero turns -0 into 0
 }
 
-// EventCmd follows the changes.
-type EventCmd struct {
+// EventsCmd follows the changes.
+type EventsCmd struct {
 	From *uint64 `placeholder:"N" help:"Start after this log index; without it, with the next change."`
 }
 
 // Run implements the command. It ends when it is interrupted.
-func (c *EventCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
+func (c *EventsCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
 	for e, err := range api.Events(ctx, c.From) {
 		switch {
 		case err != nil && ctx.Err() != nil:
@@ -190,7 +190,7 @@ func eventText(e *client.Event) string {
 	case e.Incident != nil:
 		return fmt.Sprintf("%s %s: %s", cell(e.Incident.Node), cell(e.Incident.Code), cell(e.Incident.Text))
 	case e.Guard != nil:
-		return cell(guardText(e.Guard)) + by
+		return cell(protectedText(e.Guard)) + by
 	case e.Account != nil:
 		return cell(e.Account.ID) + by
 	case e.List != nil:

@@ -79,11 +79,11 @@ func printImpact(t console.Terminal, i *client.Impact) {
 	for _, target := range i.ChangedHands {
 		printf(t, "  CHANGED HANDS  %s\n", cell(target.Text(local)))
 	}
-	var reasons guardReasons
+	var reasons protectionReasons
 	for _, w := range i.Guards {
 		reasons.add(w.Prefix, w.Why)
 	}
-	reasons.each(func(guarded, why string) { printf(t, "  protected    %s (%s)\n", cell(guarded), why) })
+	reasons.each(func(target, why string) { printf(t, "  protected    %s (%s)\n", cell(target), why) })
 	if len(i.Overlaps) > 0 {
 		ids := make([]string, len(i.Overlaps))
 		for k := range i.Overlaps {

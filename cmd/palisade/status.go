@@ -14,14 +14,14 @@ import (
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
-// StatCmd shows the status of the node that answers.
-type StatCmd struct {
+// StatusCmd shows the status of the node that answers.
+type StatusCmd struct {
 	Wait    bool          `help:"Wait until this node is healthy: it has a quorum, its kernel is up to date, and it has no critical problem."`
 	Timeout time.Duration `default:"2m" help:"How long to wait."`
 	Ignore  []string      `placeholder:"CODE" help:"With --wait: do not wait for these problems to end, for example bypassed."`
 }
 
-func (c *StatCmd) Run(ctx context.Context, g *Globals, api *client.Client) (err error) {
+func (c *StatusCmd) Run(ctx context.Context, g *Globals, api *client.Client) (err error) {
 	if c.Wait { // a note about an early answer would be false above the last one
 		if api, err = g.quietClient(); err != nil {
 			return err
@@ -48,7 +48,7 @@ func bypassedElsewhere(p client.NodeProblem) bool {
 func mayPass(err error) bool { return err == nil || exitCode(err) == exitUnavailable }
 
 // unwell returns what is wrong with the node that has answered, "" if nothing is.
-func (c *StatCmd) unwell(s *client.Status) string {
+func (c *StatusCmd) unwell(s *client.Status) string {
 	critical := slices.IndexFunc(s.Problems, func(p client.NodeProblem) bool {
 		return p.Node == s.Node && p.Severity == "critical" && !bypassedElsewhere(p) && !slices.Contains(c.Ignore, p.Code)
 	})

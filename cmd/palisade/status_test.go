@@ -14,10 +14,10 @@ func TestOnlyItsOwnBypassMakesANodeUnwell(t *testing.T) {
 		s := client.Status{Node: "n1", Quorum: true, CaughtUp: true, Problems: []client.NodeProblem{
 			{Node: "n1", Code: "bypassed", Severity: "critical", Text: "Palisade is bypassed on " + nodes + ". Blocked VMs are online there."},
 		}}
-		if why := (&StatCmd{}).unwell(&s); (why == "") != well {
+		if why := (&StatusCmd{}).unwell(&s); (why == "") != well {
 			t.Errorf("with a bypass on %s: %q", nodes, why)
 		}
-		if why := (&StatCmd{Ignore: []string{"bypassed"}}).unwell(&s); why != "" {
+		if why := (&StatusCmd{Ignore: []string{"bypassed"}}).unwell(&s); why != "" {
 			t.Errorf("with an ignored bypass on %s: %q", nodes, why)
 		}
 	}

@@ -10,28 +10,28 @@ import (
 	"github.com/palisade/palisade/internal/util/console"
 )
 
-// GuardCmd has the commands for protected prefixes and VMs, which can never be blocked.
-type GuardCmd struct {
-	Ls  GuardLsCmd  `cmd:"" aliases:"list" list:"" help:"List protected prefixes and VMs, which can never be blocked."`
-	Add GuardAddCmd `cmd:"" several:"" help:"Protect a prefix or a VM against blocks. A wider block that exists already leaves it out."`
-	Rm  GuardRmCmd  `cmd:"" aliases:"remove" several:"" help:"End the protection of a prefix or a VM."`
+// ProtectedCmd has the commands for protected prefixes and VMs, which can never be blocked.
+type ProtectedCmd struct {
+	Ls  ProtectedLsCmd  `cmd:"" aliases:"list" list:"" help:"List protected prefixes and VMs, which can never be blocked."`
+	Add ProtectedAddCmd `cmd:"" several:"" help:"Protect a prefix or a VM against blocks. A wider block that exists already leaves it out."`
+	Rm  ProtectedRmCmd  `cmd:"" aliases:"remove" several:"" help:"End the protection of a prefix or a VM."`
 }
 
-// GuardLsCmd lists protected prefixes and VMs.
-type GuardLsCmd struct {
+// ProtectedLsCmd lists protected prefixes and VMs.
+type ProtectedLsCmd struct {
 	All bool `help:"Also show prefixes that are protected because they are reserved, or belong to nodes, each with the reason."`
 }
 
-func (c *GuardLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
+func (c *ProtectedLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	if c.All && !t.JSON() {
-		return printAllGuards(t, api.Guards(ctx, true))
+		return printAllProtected(t, api.Guards(ctx, true))
 	}
 	guards := api.Guards(ctx, c.All)
 	if !t.JSON() {
 		guards = withGateways(guards, api.Guards(ctx, true))
 	}
 	return printList(t, guards, []string{"GUARDED", "BY", "NOTE"}, func(w client.Guard) []string {
-		return []string{guardText(&w), w.Actor, w.Note}
+		return []string{protectedText(&w), w.Actor, w.Note}
 	})
 }
 
@@ -44,7 +44,7 @@ func withGateways(added, all iter.Seq2[client.Guard, error]) iter.Seq2[client.Gu
 				return
 			}
 		}
-		var gateways guardReasons
+		var gateways protectionReasons
 		for w, err := range all {
 			if err != nil {
 				yield(w, err)
@@ -61,66 +61,66 @@ func withGateways(added, all iter.Seq2[client.Guard, error]) iter.Seq2[client.Gu
 	}
 }
 
-func printAllGuards(t console.Terminal, guards iter.Seq2[client.Guard, error]) error {
-	var reasons guardReasons
+func printAllProtected(t console.Terminal, guards iter.Seq2[client.Guard, error]) error {
+	var reasons protectionReasons
 	for w, err := range guards {
 		if err != nil {
 			return err
 		}
-		reasons.add(guardText(&w), w.Why)
+		reasons.add(protectedText(&w), w.Why)
 	}
 	table := newTable(t, "GUARDED", "WHY")
-	reasons.each(func(guarded, why string) { table.row(guarded, why) })
+	reasons.each(func(target, why string) { table.row(target, why) })
 	return table.flush()
 }
 
-func guardText(w *client.Guard) string {
+func protectedText(w *client.Guard) string {
 	if w.VM != "" {
 		return "VM " + w.VM
 	}
 	return w.Prefix
 }
 
-// guardReasons collects the reasons why each prefix and VM is protected, because several nodes can protect the same prefix.
-type guardReasons struct {
+// protectionReasons collects the reasons why each prefix and VM is protected, because several nodes can protect the same prefix.
+type protectionReasons struct {
 	order []string
 	by    map[string][]string
 }
 
-func (r *guardReasons) add(guarded, why string) {
+func (r *protectionReasons) add(target, why string) {
 	if r.by == nil {
 		r.by = map[string][]string{}
 	}
-	if _, known := r.by[guarded]; !known {
-		r.order = append(r.order, guarded)
+	if _, known := r.by[target]; !known {
+		r.order = append(r.order, target)
 	}
-	if !slices.Contains(r.by[guarded], why) {
-		r.by[guarded] = append(r.by[guarded], why)
+	if !slices.Contains(r.by[target], why) {
+		r.by[target] = append(r.by[target], why)
 	}
 }
 
 // each calls f once for each protected prefix and VM, in the order in which they were added.
-func (r *guardReasons) each(f func(guarded, why string)) {
-	for _, guarded := range r.order {
-		f(guarded, cell(strings.TrimRight(some(r.by[guarded], 2), ": "))) // a reason ends with a colon if its note is empty
+func (r *protectionReasons) each(f func(target, why string)) {
+	for _, target := range r.order {
+		f(target, cell(strings.TrimRight(some(r.by[target], 2), ": "))) // a reason ends with a colon if its note is empty
 	}
 }
 
-// GuardAddCmd protects a prefix or a VM.
-type GuardAddCmd struct {
+// ProtectedAddCmd protects a prefix or a VM.
+type ProtectedAddCmd struct {
 	Target string `arg:"" sets:"vm,prefix" help:"Address, CIDR, range, VM id, or a unique name."`
 	VM     bool   `name:"vm" help:"TARGET is a VM, whatever it looks like."`
 	Note   string `clear:"" help:"Free-text note: why it is protected."`
 	Writing
 }
 
-func (c *GuardAddCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
+func (c *ProtectedAddCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	return eachPart((&Sort{VM: c.VM}).target(c.Target), c.Writing, func(target client.Target, flags Writing) error {
-		return addGuard(ctx, t, api, client.GuardRequest{Prefix: target.Prefix, VM: target.VM, Note: c.Note}, flags.write())
+		return addProtected(ctx, t, api, client.GuardRequest{Prefix: target.Prefix, VM: target.VM, Note: c.Note}, flags.write())
 	})
 }
 
-func addGuard(ctx context.Context, t console.Terminal, api *client.Client, req client.GuardRequest, write client.Write) error {
+func addProtected(ctx context.Context, t console.Terminal, api *client.Client, req client.GuardRequest, write client.Write) error {
 	w, err := api.AddGuard(ctx, req, write)
 	return printOutcome(t, write, err, func() error {
 		switch {
@@ -128,23 +128,23 @@ func addGuard(ctx context.Context, t console.Terminal, api *client.Client, req c
 			return t.PrintJSON(w)
 		case w.Removed:
 			printf(t, "%s is NOT protected: the protection that the first request with this key added was removed since; use a new --key\n",
-				cell(guardText(&w)))
+				cell(protectedText(&w)))
 		default:
-			printf(t, "%s is protected\n", cell(guardText(&w)))
+			printf(t, "%s is protected\n", cell(protectedText(&w)))
 		}
 		return nil
 	})
 }
 
-// GuardRmCmd ends the protection of a prefix or a VM.
-type GuardRmCmd struct {
+// ProtectedRmCmd ends the protection of a prefix or a VM.
+type ProtectedRmCmd struct {
 	Target string `arg:"" sets:"vm,prefix" help:"Address, CIDR, range or VM, as protected ls shows it."`
 	VM     bool   `name:"vm" help:"TARGET is a VM, whatever it looks like."`
 	Force  bool   `help:"Do it even if a block then cuts off an address from which the fleet is administered."`
 	Writing
 }
 
-func (c *GuardRmCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
+func (c *ProtectedRmCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	return eachPart((&Sort{VM: c.VM}).target(c.Target), c.Writing, func(target client.Target, flags Writing) error {
 		name, remove := target.Prefix, api.RemoveGuard
 		if target.VM != "" {
