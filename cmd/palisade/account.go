@@ -32,7 +32,7 @@ func (c *AccountLsCmd) Run(ctx context.Context, t console.Terminal, api *client.
 	items := recent(list.since, c.accounts(ctx, api))
 	return printList(t, items, head, func(a client.Account) []string {
 		return []string{
-			list.labelled(a.ID, a.Label), strconv.Itoa(a.VMs), list.some(a.Blocks, 4), optional(a.DoNotBlockUntil), a.Actor, a.Note, a.Name,
+			list.labelled(a.ID, a.Label), strconv.Itoa(a.VMs), list.some(a.Blocks, 4), optionalTime(a.DoNotBlockUntil), a.Actor, a.Note, a.Name,
 		}
 	})
 }
@@ -79,7 +79,7 @@ func printAccount(t console.Terminal, a *client.Account) error {
 		printf(t, "  note     %s\n", cell(a.Note))
 	}
 	if !a.DoNotBlockUntil.IsZero() {
-		printf(t, "  protect  not blocked for unpaid before %s\n", local(a.DoNotBlockUntil)+lastDay(a.DoNotBlockUntil))
+		printf(t, "  protect  not blocked for unpaid before %s\n", localTime(a.DoNotBlockUntil)+lastDay(a.DoNotBlockUntil))
 	}
 	blocked := blockedBy(a.Blocks, a.OtherReasons)
 	if len(a.Blocks) == 0 && !a.OtherReasons && a.Restriction != nil && a.Restriction.Level != "none" {

@@ -70,7 +70,7 @@ func printContact(ctx context.Context, t console.Terminal, account string) error
 		}
 	}
 	if !p.EraseAt.IsZero() {
-		printf(t, "  unused   its contact data will be erased after %s\n", local(p.EraseAt))
+		printf(t, "  unused   its contact data will be erased after %s\n", localTime(p.EraseAt))
 	}
 	return err
 }

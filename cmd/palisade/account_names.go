@@ -26,7 +26,7 @@ func (g *Globals) accountNamesFromAPI(ctx context.Context) accountNames {
 		if len(query.Encode()) > maxQueryBytes {
 			query = nil // all names
 		}
-		limited, cancel := context.WithTimeout(ctx, findTimeout)
+		limited, cancel := context.WithTimeout(ctx, lookupTimeout)
 		defer cancel()
 		var out struct{ Names map[string]string }
 		_ = api.Get(limited, "/v1/account-names", query, &out)

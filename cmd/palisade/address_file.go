@@ -28,7 +28,7 @@ const (
 )
 
 // readUnpacked returns the content of a file, which may be packed with gzip.
-func (g *Globals) readUnpacked(path string) ([]byte, error) {
+func readUnpacked(g *Globals, path string) ([]byte, error) {
 	f, err := g.open(path)
 	if err != nil {
 		return nil, err

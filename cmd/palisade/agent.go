@@ -19,7 +19,7 @@ type AgentCmd struct {
 
 // Run implements the command. It ends without an error on SIGINT or SIGTERM; the kernel goes on enforcing.
 func (c *AgentCmd) Run(ctx context.Context, g *Globals) error {
-	all := features()
+	all := g.Build.Features()
 	cfg, err := agent.LoadConfig(c.Config, all...)
 	if err != nil {
 		return err
@@ -28,7 +28,7 @@ func (c *AgentCmd) Run(ctx context.Context, g *Globals) error {
 	if err != nil {
 		return err
 	}
-	a, err := agent.New(cfg, buildVersion(), log)
+	a, err := agent.New(cfg, g.Build.Version, log)
 	if err != nil {
 		return fmt.Errorf("%s: %w", c.Config, err)
 	}

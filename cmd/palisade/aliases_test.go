@@ -10,7 +10,7 @@ import (
 
 func TestStandardAndOriginalNamesMeanTheSame(t *testing.T) {
 	parsed := func(line string) string {
-		var c cli
+		var c rootCmd
 		parser, err := newParser(&c, io.Discard, io.Discard)
 		if err != nil {
 			t.Fatal(err)

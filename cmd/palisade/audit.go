@@ -62,7 +62,7 @@ func (c *AuditLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Cl
 	columns := []string{"SEQ", "TIME", "ACTOR", "FROM", "ACTION", "OBJECT", "OUTCOME", "NODE"}
 	return printList(t, some, columns, func(r client.AuditRecord) []string {
 		actor := withDisplayName(r.Actor, r.ActorName)
-		return []string{strconv.FormatUint(r.Seq, 10), local(r.Time), actor, r.From, r.Action, auditObject(&r), r.Outcome, r.Node}
+		return []string{strconv.FormatUint(r.Seq, 10), localTime(r.Time), actor, r.From, r.Action, auditObject(&r), r.Outcome, r.Node}
 	})
 }
 

@@ -96,7 +96,7 @@ func usageIf(err error) error {
 	if err == nil {
 		return nil
 	}
-	return usageError{err}
+	return usageError{Err: err}
 }
 
 // maxSecretFile is the largest number of bytes that are read from a file with a passphrase or keys.
@@ -105,7 +105,7 @@ const maxSecretFile = 64 << 10
 func (g *Globals) readSecret(path string) ([]byte, error) {
 	in, err := g.open(path)
 	if err != nil {
-		return nil, usageError{err}
+		return nil, usageError{Err: err}
 	}
 	defer in.Close()
 	text, err := io.ReadAll(io.LimitReader(in, maxSecretFile))
@@ -172,7 +172,7 @@ func (k *backupKey) read(g *Globals, path string, archive io.Writer) (*backup.Co
 	}
 	key, err := parse(text)
 	if err != nil {
-		return nil, usageError{err}
+		return nil, usageError{Err: err}
 	}
 	in, err := g.open(path)
 	if err != nil {
@@ -218,8 +218,8 @@ func (c *BackupShowCmd) Run(_ context.Context, g *Globals) error {
 		return g.PrintJSON(s)
 	}
 	printf(g, "fleet     %s, epoch %d\n", cell(s.Fleet), s.Epoch)
-	printf(g, "made      %s by %s (%s)\n", local(s.At), cell(s.Node), cell(s.Build))
-	printf(g, "state     index %s of %s; hash %.16s\n", strconv.FormatUint(s.Index, 10), local(s.StateTime), s.Hash)
+	printf(g, "made      %s by %s (%s)\n", localTime(s.At), cell(s.Node), cell(s.Build))
+	printf(g, "state     index %s of %s; hash %.16s\n", strconv.FormatUint(s.Index, 10), localTime(s.StateTime), s.Hash)
 	printf(g, "nodes     %s\n", cell(some(s.Nodes, 10)))
 	printf(g, "content   %s, %s, %d pending, %s\n", count(s.VMs, "VM"), count(s.ActiveBlocks, "active block"),
 		s.PendingBlocks, count(s.Lists, "list"))

@@ -102,14 +102,14 @@ type BackupStatusCmd struct{}
 
 func (*BackupStatusCmd) Run(ctx context.Context, t console.Terminal) error {
 	return console.Show(ctx, t, overview.BackupsPath, nil, func(s *overview.BackupStatus) error {
-		printf(t, "backups   %s\n", cell(s.Text(local)))
+		printf(t, "backups   %s\n", cell(s.Text(localTime)))
 		if s.Schedule != nil {
 			printBackupSchedule(t, s.Schedule, s.Schedule)
 		}
 		for _, n := range s.Nodes {
 			printf(t, "\n%s\n", cell(n.Node))
 			if n.File != "" {
-				printf(t, "  last    %s, %s\n  file    %s\n", local(n.At), text.Size(n.Bytes, text.Binary), cell(n.File))
+				printf(t, "  last    %s, %s\n  file    %s\n", localTime(n.At), text.Size(n.Bytes, text.Binary), cell(n.File))
 			}
 			if n.Missing != "" {
 				printf(t, "  MISSING %s\n", cell(n.Missing))

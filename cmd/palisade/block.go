@@ -363,7 +363,7 @@ func printBlocks(t console.Terminal, blocks []client.Block, state string, now ti
 		}
 		end := ""
 		if at, confirm := ends(b); !at.IsZero() {
-			if end = brief(at, now); confirm {
+			if end = briefTime(at, now); confirm {
 				end, unless = end+" *", true
 			}
 		}
@@ -405,11 +405,11 @@ func printBlocks(t console.Terminal, blocks []client.Block, state string, now ti
 func since(b *client.Block, now time.Time) string {
 	switch b.State {
 	case "pending":
-		return brief(b.StartsAt, now)
+		return briefTime(b.StartsAt, now)
 	case "active":
-		return brief(b.Since, now)
+		return briefTime(b.Since, now)
 	}
-	return brief(b.LiftedAt, now)
+	return briefTime(b.LiftedAt, now)
 }
 
 // ends returns when the block ends by itself, zero if it does not. unlessConfirmed reports whether confirming the block prevents that.
@@ -429,9 +429,9 @@ func until(b *client.Block) string {
 	case at.IsZero():
 		return ""
 	case unlessConfirmed:
-		return local(at) + " unless confirmed"
+		return localTime(at) + " unless confirmed"
 	default:
-		return local(at)
+		return localTime(at)
 	}
 }
 
@@ -439,9 +439,9 @@ func until(b *client.Block) string {
 func due(b *client.Block) string {
 	out := ""
 	if b.Paused {
-		out = ", returns " + local(b.StartsAt) + lastDay(b.StartsAt)
+		out = ", returns " + localTime(b.StartsAt) + lastDay(b.StartsAt)
 	} else if b.State == "pending" {
-		out = ", starts " + local(b.StartsAt)
+		out = ", starts " + localTime(b.StartsAt)
 	}
 	if end := until(b); end != "" {
 		out += ", ends " + end
@@ -494,6 +494,6 @@ func (c *ScheduleCmd) Run(ctx context.Context, t console.Terminal, api *client.C
 		if d.Only != nil {
 			d.Block.Target = *d.Only
 		}
-		return []string{local(d.At), text, d.Block.ID, targetText(&d.Block), what(&d.Block), d.Block.Reason, d.Block.Actor}
+		return []string{localTime(d.At), text, d.Block.ID, targetText(&d.Block), what(&d.Block), d.Block.Reason, d.Block.Actor}
 	})
 }

@@ -25,9 +25,9 @@ type BlockBulkCmd struct {
 
 // Run implements the command. The exit code is 3 if an element was refused.
 func (c *BlockBulkCmd) Run(ctx context.Context, g *Globals) error {
-	raw, err := g.readUnpacked(c.File)
+	raw, err := readUnpacked(g, c.File)
 	if err != nil {
-		return usageError{err}
+		return usageError{Err: err}
 	}
 	content, hasFlags := lenientText(raw), c.AddressBlocks != AddressBlocks{}
 	isRequests := requestField.MatchString(content)
@@ -37,7 +37,7 @@ func (c *BlockBulkCmd) Run(ctx context.Context, g *Globals) error {
 		return usagef("the file has requests with their own terms; only --atomic, --key and --dry-run go with it")
 	case isRequests, text.Trim(content) == "":
 		if body, err = decodeText(raw); err != nil {
-			return usageError{err}
+			return usageError{Err: err}
 		}
 	case jsonStart.MatchString(content) && c.Reason == "": // a mistyped request must not block the addresses in it
 		return usagef("the file is JSON, but has no request with target, add, lift or patch. To block all addresses in it, give --reason")
@@ -134,7 +134,7 @@ func warningsOf(r *client.BulkResult) (texts []string) {
 		return texts
 	}
 	for _, t := range r.Impact.ChangedHands {
-		texts = append(texts, "CHANGED HANDS: "+t.Text(local))
+		texts = append(texts, "CHANGED HANDS: "+t.Text(localTime))
 	}
 	for _, guard := range r.Impact.Guards[:min(len(r.Impact.Guards), mostNamed)] {
 		texts = append(texts, fmt.Sprintf("%s is protected (%s)", guard.Prefix, guard.Why))

@@ -232,10 +232,10 @@ func (c *BlockReceiptsCmd) Run(ctx context.Context, t console.Terminal, api *cli
 	} else {
 		table := newTable(t, "NODE", "CONFIRMED", "INDEX", "SINCE")
 		for _, n := range r.Receipts {
-			table.row(n.Node, "yes", strconv.FormatUint(n.Index, 10), local(n.At))
+			table.row(n.Node, "yes", strconv.FormatUint(n.Index, 10), localTime(n.At))
 		}
 		for _, n := range r.Unconfirmed {
-			table.row(n.Node, "NO", "", local(n.Since)+because(n.Why))
+			table.row(n.Node, "NO", "", localTime(n.Since)+because(n.Why))
 		}
 		if err := table.flush(); err != nil {
 			return err

@@ -32,7 +32,7 @@ type BlockSyncCmd struct {
 func (c *BlockSyncCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
 	body, lines, err := c.read(g)
 	if err != nil {
-		return usageError{err}
+		return usageError{Err: err}
 	}
 	s := client.Sync{
 		By: c.By, Column: c.Column, OwnerColumn: c.OwnerColumn,
@@ -83,7 +83,7 @@ func (c *BlockSyncCmd) Run(ctx context.Context, g *Globals, api *client.Client) 
 
 // read returns the body of the request. The API reads names and tables; the other forms of lists are converted to a prefix on each line.
 func (c *BlockSyncCmd) read(g *Globals) ([]byte, lineNumbers, error) {
-	raw, err := g.readUnpacked(c.File)
+	raw, err := readUnpacked(g, c.File)
 	if err != nil {
 		return nil, nil, err
 	}

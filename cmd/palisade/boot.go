@@ -21,7 +21,7 @@ type bootOutput struct {
 }
 
 func (c *BootCmd) Run(ctx context.Context, g *Globals) error {
-	cfg, bad := agent.BootConfig(c.Config, features()...)
+	cfg, bad := agent.BootConfig(c.Config, g.Build.Features()...)
 	to, err := newLog(g.Stderr, cfg.Log.Level, cfg.Log.Format)
 	if err != nil {
 		return err

@@ -21,14 +21,14 @@ func (c *CheckCmd) Run(ctx context.Context, g *Globals) error {
 	var from netip.Addr
 	var err error
 	if c.Token != "" || g.TokenFile != "" {
-		if token, err = g.joinToken(c.Token); err == nil {
+		if token, err = readJoinToken(g, c.Token); err == nil {
 			member, from, err = reachFleet(ctx, "", token)
 		}
 		if err != nil {
 			return err
 		}
 	}
-	n, err := c.load(from)
+	n, err := c.load(g, from)
 	if err != nil {
 		return err
 	}

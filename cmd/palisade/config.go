@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/internal/util/text"
 )
 
-type configCmd struct {
+type ConfigCmd struct {
 	Recommended configRecommendedCmd `cmd:"" help:"Print the recommended configuration, as a file to begin with."`
 	Export      configExportCmd      `cmd:"" help:"Print the fleet's configuration as a TOML file, without its secrets."`
 	Diff        configDiffCmd        `cmd:"" help:"Check a file, and show what applying it would change. The exit code is 8 if anything would."`
@@ -62,12 +62,12 @@ func (c *configFile) send(ctx context.Context, g *Globals, verb string,
 	request fleetconfig.ConfigRequest) (*fleetconfig.ConfigPlan, error) {
 	in, err := g.open(c.File)
 	if err != nil {
-		return nil, usageError{err}
+		return nil, usageError{Err: err}
 	}
 	defer in.Close()
 	file, err := fleetconfig.Read(c.File, in)
 	if err != nil {
-		return nil, usageError{err}
+		return nil, usageError{Err: err}
 	}
 	request.Config, request.Prune, request.Force = file.Sections, c.Prune, c.Force
 	var plan fleetconfig.ConfigPlan

@@ -13,8 +13,8 @@ import (
 	"github.com/palisade/palisade/internal/util/console"
 )
 
-// DemoCmd has the commands for the demo fleet: nodes, agents and guests on this one machine.
-type DemoCmd struct {
+// DemoCommands has the commands for the demo fleet: nodes, agents and guests on this one machine.
+type DemoCommands struct {
 	Up        demoUpCmd        `cmd:"" help:"Build the fleet, and show that it blocks a VM. Without root, it runs in a user namespace."`
 	Status    demoStatusCmd    `cmd:"" help:"Show nodes and VMs."`
 	Migrate   demoMigrateCmd   `cmd:"" help:"Migrate a running VM to another node."`

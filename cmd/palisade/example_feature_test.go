@@ -60,7 +60,7 @@ func TestTheExampleFeatureWorks(t *testing.T) {
 	}
 	remind := func(text, in string) {
 		t.Helper()
-		var c cli
+		var c rootCmd
 		c.Stdout, c.Stderr = io.Discard, io.Discard
 		if err := c.addCommands([]feature.Feature{example}); err != nil {
 			t.Fatal(err)

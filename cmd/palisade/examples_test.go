@@ -168,7 +168,7 @@ func checkExamples(t *testing.T, origins map[example]string) {
 
 // grammar parses many command lines with one parser, because building a parser takes much longer than using it.
 type grammar struct {
-	cli      cli
+	cli      rootCmd
 	parser   *kong.Kong
 	commands []*kong.Node
 }

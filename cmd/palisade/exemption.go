@@ -63,7 +63,7 @@ func (c *ExemptionLsCmd) Run(ctx context.Context, t console.Terminal, api *clien
 	head := []string{"ID", "SUBJECT", "FROM", "UNTIL", "BLOCKS", "BY", "NOTE"}
 	items := recent(list.since, api.Exemptions(ctx, client.ExemptionFilter{Subject: subject, Block: c.Block}))
 	return printList(t, items, head, func(e wire.Exemption) []string {
-		from, end := e.What, optional(e.EndsAt)
+		from, end := e.What, optionalTime(e.EndsAt)
 		if list.interactive { // scripts parse the time
 			end += lastDay(e.EndsAt)
 		}

@@ -26,7 +26,7 @@ func exemptionScope(e *wire.Exemption) string {
 	case e.EndsAt.IsZero():
 		return from + ", without an end"
 	default:
-		return from + " until " + local(e.EndsAt) + lastDay(e.EndsAt)
+		return from + " until " + localTime(e.EndsAt) + lastDay(e.EndsAt)
 	}
 }
 

@@ -14,7 +14,6 @@ import (
 	"os"
 	"strings"
 
-	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -104,9 +103,9 @@ func exitCode(err error) int {
 	switch {
 	case err == nil:
 		return exitOK
-	case hasType[usageError](err), errors.Is(err, agent.ErrToken):
+	case hasType[usageError](err):
 		return exitUsage
-	case hasType[*agent.RefusedError](err), hasType[*liftedError](err):
+	case hasType[*liftedError](err):
 		return exitRefused
 	case hasType[notCutOffError](err), hasType[stillHeldError](err), hasType[cutsNobodyError](err):
 		return exitNotCutOff

@@ -119,7 +119,7 @@ func printHolds(t console.Terminal, e *client.Explanation) error {
 	if e.SynProxy != nil {
 		printf(t, "SYN proxy: %s\n", proxyText(e.SynProxy))
 	}
-	for _, fact := range factsOf(e.Details) {
+	for _, fact := range factsOf(t, e.Details) {
 		printf(t, "%s: %s\n", fact.Name, cell(fact.Text))
 	}
 	if e.NotLifted != "" {
@@ -159,9 +159,9 @@ func printCauses(t console.Terminal, r *client.Restriction) bool {
 		case "incident":
 			t.Note("policy %s extends %s while incident %s is open\n", cell(c.Policy), cell(c.Block), cell(c.Incident))
 		case "period":
-			t.Note("%s ends with the quota's period, at %s\n", cell(c.Block), local(c.EndsAt))
+			t.Note("%s ends with the quota's period, at %s\n", cell(c.Block), localTime(c.EndsAt))
 		case "time":
-			t.Note("%s ends at %s\n", cell(c.Block), local(c.EndsAt))
+			t.Note("%s ends at %s\n", cell(c.Block), localTime(c.EndsAt))
 		}
 	}
 	return len(r.Details.Active) > 0
@@ -178,5 +178,5 @@ func heldRow(h client.ExplainedHold) []string {
 	if h.NewOnly {
 		h.Kind += " new-only"
 	}
-	return []string{h.Block, h.Kind, h.Direction, by, h.Reason, local(h.Since), strconv.FormatUint(h.Counters.Packets, 10)}
+	return []string{h.Block, h.Kind, h.Direction, by, h.Reason, localTime(h.Since), strconv.FormatUint(h.Counters.Packets, 10)}
 }

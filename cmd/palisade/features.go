@@ -60,14 +60,14 @@ func features() []feature.Feature {
 }
 
 // groups returns the commands of this package to which features can add subcommands, by name.
-func (c *cli) groups() map[string]*kong.Plugins {
+func (c *rootCmd) groups() map[string]*kong.Plugins {
 	return map[string]*kong.Plugins{
 		"account": &c.Account.Plugins, "block": &c.Block.Plugins, "keys": &c.Keys.Plugins, "node": &c.Node.Plugins, "vm": &c.VM.Plugins,
 	}
 }
 
 // addCommands adds the commands of features to the grammar.
-func (c *cli) addCommands(of []feature.Feature) error {
+func (c *rootCmd) addCommands(of []feature.Feature) error {
 	groups := c.groups()
 	for _, f := range of {
 		if f.Commands != nil {

@@ -26,7 +26,7 @@ func TestFeaturesAddSubcommands(t *testing.T) {
 	}
 	run := func(group string, args ...string) (string, error) {
 		var out strings.Builder
-		c := cli{}
+		c := rootCmd{}
 		c.Stdout = &out
 		if err := c.addCommands([]feature.Feature{{Name: "porter", Subcommands: map[string]any{group: &commands{}}}}); err != nil {
 			return "", err
@@ -44,7 +44,7 @@ func TestFeaturesAddSubcommands(t *testing.T) {
 		err = k.Run()
 		return out.String(), err
 	}
-	for group := range (&cli{}).groups() {
+	for group := range (&rootCmd{}).groups() {
 		if got, err := run(group, group, "carry", "web"); err != nil || got != "carries web" {
 			t.Errorf("%s: %q, %v", group, got, err)
 		}

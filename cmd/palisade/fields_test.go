@@ -47,7 +47,7 @@ func TestRefusalsNameTheFlag(t *testing.T) {
 		"notify recipients set eve --time-zone UTC --account acme",
 		"notify rules set all --events problem --to ann",
 	}
-	parser, err := newParser(&cli{}, io.Discard, io.Discard)
+	parser, err := newParser(&rootCmd{}, io.Discard, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -14,12 +14,12 @@ import (
 	"github.com/palisade/palisade/internal/util/wan"
 )
 
-// findTimeout is short, because the word may only be a mistyped command.
-const findTimeout = wan.CallTimeout
+// lookupTimeout is short, because the word may only be a mistyped command.
+const lookupTimeout = wan.CallTimeout
 
 // find returns the command line that shows the object which a line of one word names. If there is no such object, or the fleet can't be
 // asked, it returns mistake, the error of parsing that line.
-func (c *cli) find(ctx context.Context, parser *kong.Kong, args []string, mistake error) ([]string, error) {
+func (c *rootCmd) find(ctx context.Context, parser *kong.Kong, args []string, mistake error) ([]string, error) {
 	unknown, ok := errors.AsType[*help.UnknownError](mistake)
 	if !ok || !unknown.Alone || args[unknown.Index] == "" {
 		return nil, mistake
@@ -36,7 +36,7 @@ func (c *cli) find(ctx context.Context, parser *kong.Kong, args []string, mistak
 	if err != nil {
 		return nil, mistake
 	}
-	ctx, cancel := context.WithTimeout(ctx, findTimeout)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	commands := commandsShowing(ctx, api, name)
 	switch len(commands) {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/edit"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/util/files"
 	"github.com/palisade/palisade/internal/util/text"
@@ -28,6 +29,7 @@ type Globals struct {
 	CAFile    string        `name:"ca" placeholder:"FILE" group:"Of every command:" help:"Certificates (PEM) that verify --server; else those of the system."`
 	RetryFor  time.Duration `default:"5s" group:"Of every command:" help:"How long to try again while there is no quorum or no connection."`
 
+	Build  Build     `kong:"-"`
 	Stdin  io.Reader `kong:"-"`
 	Stdout io.Writer `kong:"-"`
 	Stderr io.Writer `kong:"-"`
@@ -39,6 +41,12 @@ type Globals struct {
 	sharedAPI    *client.Client // see sharedClient
 
 	editCommand *edit.Command // nil unless the command is a set or an edit
+}
+
+// Build is what only the main package knows about this program.
+type Build struct {
+	Version  string
+	Features func() []feature.Feature // returns new values, because a feature holds its section of the config
 }
 
 // JSON says whether the output is to be JSON.
@@ -76,7 +84,7 @@ func (g *Globals) Client() (*client.Client, error) {
 	}
 	c, err := client.New(o)
 	if err != nil {
-		return nil, usageError{err}
+		return nil, usageError{Err: err}
 	}
 	return c, nil
 }

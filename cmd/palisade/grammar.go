@@ -11,14 +11,14 @@ import (
 )
 
 // applyTags extends the commands as their tags ask. DESIGN.md lists the tags.
-func (c *cli) applyTags(k *kong.Kong) error {
+func (g *Globals) applyTags(k *kong.Kong) error {
 	addFlagSynonyms(k.Model.Node)
 	for _, n := range k.Model.Leaves(false) {
 		if err := applyEditTags(n); err != nil {
 			return err
 		}
 		if times := n.Tag.Get("list"); times != "" {
-			n.Flags = append(n.Flags, sinceFlag(&c.since.from, times))
+			n.Flags = append(n.Flags, sinceFlag(&g.since.from, times))
 		}
 		for _, arg := range n.Positional {
 			arg.Help += namesHelp(arg.Tag.Get("names"))

@@ -10,7 +10,7 @@ import (
 )
 
 func TestHelpTextsBelongToCommands(t *testing.T) {
-	p, err := newParser(&cli{}, io.Discard, io.Discard)
+	p, err := newParser(&rootCmd{}, io.Discard, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}

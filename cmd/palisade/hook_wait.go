@@ -26,7 +26,7 @@ func (c *HookWaitCmd) Run(ctx context.Context, g *Globals) error {
 		printf(g, "this machine is not booting, so VMs do not wait\n")
 		return nil
 	}
-	cfg, _ := agent.BootConfig(setup.ConfigOfService, features()...) // palisade-boot and the agent report an invalid config
+	cfg, _ := agent.BootConfig(setup.ConfigOfService, g.Build.Features()...) // palisade-boot and the agent report an invalid config
 	if err := dir.Wait(ctx, c.Limit, func() bool { return agent.Enforces(cfg) }); err != nil {
 		return err
 	}

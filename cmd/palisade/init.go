@@ -28,7 +28,7 @@ type InitCmd struct {
 }
 
 func (c *InitCmd) Run(ctx context.Context, g *Globals) error {
-	n, err := c.load(netip.Addr{})
+	n, err := c.load(g, netip.Addr{})
 	if err != nil {
 		return err
 	}
@@ -38,7 +38,7 @@ func (c *InitCmd) Run(ctx context.Context, g *Globals) error {
 		}
 	}
 	o := agent.InitOptions{Name: c.Name, Zone: c.Zone, Actor: "unix:" + strconv.Itoa(os.Getuid())}
-	f, err := setup.Form(&n.Config, o, g.quietLogger())
+	f, err := setup.Form(&n.Config, o, quietLogger(g))
 	if setup.FormedBefore(err) && (c.IfMissing || setup.FormedHere(n.DataDir)) {
 		return c.repeat(ctx, g, n)
 	}
@@ -95,7 +95,7 @@ func (c *InitCmd) print(t console.Terminal, formed agent.Formed, started bool) e
 		printf(t, "formed fleet %s with node %s\n", f.Fleet, cell(f.Node))
 		printf(t, "  CA           SHA-256 %s\n", f.Authority)
 		printf(t, "  CA file      %s (for --ca on other machines)\n", cell(f.CAFile))
-		printf(t, "  certificate  until %s, renewed by itself\n", local(f.NotAfter))
+		printf(t, "  certificate  until %s, renewed by itself\n", localTime(f.NotAfter))
 		printf(t, "  admin token  %s\n", f.Token)
 		if f.Page != "" {
 			printf(t, "  web page     %s (to log in there: palisade user add NAME --role admin)\n", cell(f.Page))

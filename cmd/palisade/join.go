@@ -34,7 +34,7 @@ func (c *JoinCmd) Run(ctx context.Context, g *Globals) error {
 	if member == "-" || strings.HasPrefix(member, "pjt") {
 		member, given = "", member
 	}
-	cfg, unread := agent.LoadConfig(c.Config, features()...)
+	cfg, unread := agent.LoadConfig(c.Config, g.Build.Features()...)
 	if unread != nil && setup.ReadBlank(c.Config) == nil {
 		return unread
 	}
@@ -42,19 +42,19 @@ func (c *JoinCmd) Run(ctx context.Context, g *Globals) error {
 	if tokenless := given == "" && g.TokenFile == "" && !c.Again; belongs && tokenless && (member != "" || c.Listen.IsValid()) {
 		return c.relocate(ctx, g, cfg, member)
 	}
-	token, err := g.joinToken(given)
+	token, err := readJoinToken(g, given)
 	if err != nil {
 		return err
 	}
 	repeated := belongs && !c.Again && agent.InFleetOf(cfg, token)
 	if repeated && c.IfMissing { // the flags for a new node do not count
-		return c.repeat(ctx, g, &newNode{Config: cfg, flags: &c.newNodeFlags})
+		return c.repeat(ctx, g, &newNode{Config: cfg, flags: &c.newNodeFlags, features: g.Build.Features})
 	}
 	member, from, err := reachFleet(ctx, member, token)
 	if err != nil && !repeated { // a member can finish its join alone
 		return err
 	}
-	n, err := c.load(from)
+	n, err := c.load(g, from)
 	if err != nil {
 		return err
 	}
@@ -93,7 +93,7 @@ func (c *JoinCmd) joinOnce(ctx context.Context, g *Globals, n *newNode, o agent.
 func (c *JoinCmd) repeat(ctx context.Context, g *Globals, n *newNode) error {
 	_, err := n.finish(ctx, g)
 	if err == nil && c.Wait > 0 && !c.IfMissing {
-		err = c.await(ctx, g, n.Config, &joinOutput{}, g.progress())
+		err = c.await(ctx, g, n.Config, &joinOutput{}, stepPrinter(g))
 	}
 	if err != nil {
 		return err
@@ -130,7 +130,7 @@ func (c *JoinCmd) admit(ctx context.Context, n *newNode, o agent.JoinOptions) (a
 }
 
 func (c *JoinCmd) join(ctx context.Context, g *Globals, n *newNode, o agent.JoinOptions) (err error) {
-	say := g.progress()
+	say := stepPrinter(g)
 	say("this node is %s; it asks %s to be admitted", cell(n.Node.ID), cell(o.Remote))
 	out := joinOutput{}
 	if out.Joined, err = c.admit(ctx, n, o); err != nil {
@@ -141,7 +141,7 @@ func (c *JoinCmd) join(ctx context.Context, g *Globals, n *newNode, o agent.Join
 	} else {
 		say("key made, and admitted to fleet %s at index %d, as one of %s", out.Fleet, out.Index, count(out.Peers, "node"))
 	}
-	say("certificate until %s, renewed by itself; CA SHA-256 %s", local(out.NotAfter), out.Authority)
+	say("certificate until %s, renewed by itself; CA SHA-256 %s", localTime(out.NotAfter), out.Authority)
 	if out.Peers == 2 {
 		say(twoNodes)
 	}
@@ -159,8 +159,8 @@ func (c *JoinCmd) join(ctx context.Context, g *Globals, n *newNode, o agent.Join
 	return nil
 }
 
-// progress returns a function that prints a step for people, with the time since now.
-func (g *Globals) progress() func(string, ...any) {
+// stepPrinter returns a function that prints a step for people, with the time since now.
+func stepPrinter(g *Globals) func(string, ...any) {
 	began := time.Now()
 	return func(format string, args ...any) {
 		if !g.JSON() {
@@ -180,8 +180,8 @@ type joinOutput struct {
 
 const maxTokenBytes = 4 << 10
 
-// joinToken returns the given join token. For "-" it reads one from the input, and for "" from --token-file.
-func (g *Globals) joinToken(given string) (string, error) {
+// readJoinToken returns the given join token. For "-" it reads one from the input, and for "" from --token-file.
+func readJoinToken(g *Globals, given string) (string, error) {
 	switch {
 	case given != "" && given != "-":
 		return given, nil

@@ -36,6 +36,6 @@ func (n *newNode) savePrefixes(ctx context.Context, prefixes map[string]string) 
 	if n.blank = setup.ReadBlank(n.flags.Config); n.blank != nil {
 		return n.parse()
 	}
-	n.Config, err = agent.LoadConfig(n.flags.Config, features()...)
+	n.Config, err = agent.LoadConfig(n.flags.Config, n.features()...)
 	return err
 }

@@ -30,7 +30,7 @@ func (c *JoinTokenLsCmd) Run(ctx context.Context, t console.Terminal, api *clien
 			if token.Uses > 1 {
 				token.UsedBy = fmt.Sprintf("%d of %d nodes", token.Used, token.Uses)
 			}
-			return []string{token.ID, token.State, token.Node, token.Zone, local(token.ExpiresAt), token.UsedBy, token.Actor}
+			return []string{token.ID, token.State, token.Node, token.Zone, localTime(token.ExpiresAt), token.UsedBy, token.Actor}
 		})
 }
 
@@ -53,7 +53,7 @@ func (c *JoinTokenCreateCmd) Run(ctx context.Context, t console.Terminal, api *c
 		if c.Again {
 			node = c.Node
 		}
-		t.Note("until %s; on %s: palisade join TOKEN, or palisade join --token-file FILE\n", local(token.ExpiresAt), cell(node))
+		t.Note("until %s; on %s: palisade join TOKEN, or palisade join --token-file FILE\n", localTime(token.ExpiresAt), cell(node))
 		return nil
 	})
 }
@@ -96,10 +96,10 @@ func (c *CAShowCmd) Run(ctx context.Context, t console.Terminal, api *client.Cli
 }
 
 func printFleet(t console.Terminal, f *client.Fleet) error {
-	printf(t, "fleet %s, epoch %d, formed %s\n", cell(f.ID), f.Epoch, local(f.FormedAt))
+	printf(t, "fleet %s, epoch %d, formed %s\n", cell(f.ID), f.Epoch, localTime(f.FormedAt))
 	table := newTable(t, "CA SHA-256", "STATE", "UNTIL")
 	for _, a := range f.Authorities {
-		table.row(a.SHA256, a.State, local(a.NotAfter))
+		table.row(a.SHA256, a.State, localTime(a.NotAfter))
 	}
 	if err := table.flush(); err != nil {
 		return err

@@ -52,7 +52,7 @@ func (g *Globals) suggestLabelled(ctx context.Context, command *kong.Node, failu
 	if err != nil || !takesTarget || word == "" {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, findTimeout)
+	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	vms, accounts := withLabel(ctx, api, word)
 	if len(vms)+len(accounts) == 0 {

@@ -38,7 +38,7 @@ func (c *ListLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Cli
 	head := []string{"NAME", "ENTRIES", "BLOCKS", "LOADED", "FROM", "OWNER"}
 	items := recent(list.since, api.Lists(ctx))
 	return printList(t, items, head, func(l client.List) []string {
-		return []string{l.Name, strconv.Itoa(l.Size), list.some(l.Blocks, 4), optional(l.LoadedAt), listOrigin(&l), l.Owner}
+		return []string{l.Name, strconv.Itoa(l.Size), list.some(l.Blocks, 4), optionalTime(l.LoadedAt), listOrigin(&l), l.Owner}
 	})
 }
 
@@ -88,7 +88,7 @@ func printOneList(t console.Terminal, l *client.List) error {
 	if t.JSON() {
 		return t.PrintJSON(l)
 	}
-	printf(t, "%s  %s, loaded %s\n", cell(l.Name), count(l.Size, "entry"), local(l.LoadedAt))
+	printf(t, "%s  %s, loaded %s\n", cell(l.Name), count(l.Size, "entry"), localTime(l.LoadedAt))
 	for _, line := range [][2]string{{"owner", l.Owner}, {"note", l.Note}, {"origin", l.Origin}, {"hash", l.Hash}} {
 		if line[1] != "" {
 			printf(t, "  %-8s %s\n", line[0], cell(line[1]))
@@ -112,7 +112,7 @@ func printOneList(t console.Terminal, l *client.List) error {
 		if s.CheckedAt.IsZero() {
 			printf(t, "  checked  not yet, as far as this node knows (the leader loads lists)\n")
 		} else {
-			printf(t, "  checked  %s\n", local(s.CheckedAt))
+			printf(t, "  checked  %s\n", localTime(s.CheckedAt))
 		}
 		if s.LastError != "" {
 			printf(t, "  error    %s\n", cell(s.LastError))

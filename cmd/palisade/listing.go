@@ -34,7 +34,7 @@ func (g *Globals) setUpListing(kctx *kong.Context) error {
 		g.Stdout = &csvOutput{Writer: g.Stderr, records: csv.NewWriter(g.Stdout)}
 	}
 	if filtered && !g.JSON() {
-		g.Note("since %s\n", local(g.since.from.Time))
+		g.Note("since %s\n", localTime(g.since.from.Time))
 	}
 	// A default limit that suits a screen would cut off an export, or the time that was asked for.
 	if limit := flagNamed(command, "limit"); limit != nil && limit.Tag.Has("all") && (filtered || asCSV) && !isGiven(kctx, "limit") {
@@ -125,7 +125,7 @@ func printBlocksCSV(t console.Terminal, blocks []client.Block) error {
 			b.Direction = "new-only"
 		}
 		table.row(b.ID, targetText(&client.Block{Target: b.Target}), b.VMName, b.Kind, b.Direction, strings.Join(ports, ", "), rate, b.Reason,
-			b.State, b.Actor, optional(b.CreatedAt), optional(b.StartsAt), optional(b.Since), until(&b), optional(b.LiftedAt), b.LiftedBy,
+			b.State, b.Actor, optionalTime(b.CreatedAt), optionalTime(b.StartsAt), optionalTime(b.Since), until(&b), optionalTime(b.LiftedAt), b.LiftedBy,
 			strconv.Itoa(len(b.Receipts)), strconv.Itoa(len(b.Unconfirmed)), dropped, b.Note)
 	}
 	return table.flush()

@@ -24,7 +24,9 @@ import (
 	"github.com/palisade/palisade/internal/util/console"
 )
 
-func versionText() string { return fmt.Sprintf("palisade %s (%s)", buildVersion(), runtime.Version()) }
+func versionText(version string) string {
+	return fmt.Sprintf("palisade %s (%s)", version, runtime.Version())
+}
 
 // VersionCmd is the command "palisade version".
 type VersionCmd struct{}
@@ -33,11 +35,11 @@ func (c *VersionCmd) Run(_ context.Context, t console.Terminal) error {
 	if t.JSON() {
 		return t.PrintJSON(map[string]string{"version": buildVersion(), "go": runtime.Version()})
 	}
-	return t.PrintText(versionText() + "\n")
+	return t.PrintText(versionText(buildVersion()) + "\n")
 }
 
-// cli is the grammar of the command line.
-type cli struct {
+// rootCmd is the grammar of the command line.
+type rootCmd struct {
 	Globals
 
 	Agent     AgentCmd     `cmd:"" help:"Run the agent of this node. For its logs: journalctl -u palisade."`
@@ -50,7 +52,7 @@ type cli struct {
 	List      ListCmd      `cmd:"" help:"Show, put and change lists of prefixes."`
 	Protected ProtectedCmd `cmd:"" help:"Show and set protected prefixes and VMs, which can never be blocked."`
 	Settings  SettingsCmd  `cmd:"" help:"Show and set the fleet's settings."`
-	Config    configCmd    `cmd:"" help:"Keep the fleet's configuration in one file: export, compare and apply it."`
+	Config    ConfigCmd    `cmd:"" help:"Keep the fleet's configuration in one file: export, compare and apply it."`
 	Token     TokenCmd     `cmd:"" help:"Show, create and delete API tokens."`
 	User      UserCmd      `cmd:"" help:"Show, create, change and delete the users that log in with a password."`
 	Session   SessionCmd   `cmd:"" help:"Show and end logins."`
@@ -63,13 +65,13 @@ type cli struct {
 
 	Exemption ExemptionCmd `cmd:"" help:"Let a VM, an account or an address through, despite the blocks for one cause."`
 
-	Init      InitCmd      `cmd:"" help:"Form a new fleet, with this node as its first."`
-	Join      JoinCmd      `cmd:"" help:"Join this node to a fleet."`
-	Check     CheckCmd     `cmd:"" help:"Check this machine: addresses, ports, kernel, hypervisor, clock, firewalls."`
-	Uninstall UninstallCmd `cmd:"" help:"Leave the fleet and remove Palisade from this node, after saying what will be unblocked."`
-	Merge     MergeCmd     `cmd:"" help:"Carry the customers of a fleet over to another one."`
-	JoinToken JoinTokenCmd `cmd:"" help:"Show, create and delete tokens that admit nodes."`
-	Keys      KeysCmd      `cmd:"" help:"Show and rotate the fleet's keys: all of them, the certificate authority, or the gossip key."`
+	Init      InitCmd       `cmd:"" help:"Form a new fleet, with this node as its first."`
+	Join      JoinCmd       `cmd:"" help:"Join this node to a fleet."`
+	Check     CheckCmd      `cmd:"" help:"Check this machine: addresses, ports, kernel, hypervisor, clock, firewalls."`
+	Uninstall UninstallCmd  `cmd:"" help:"Leave the fleet and remove Palisade from this node, after saying what will be unblocked."`
+	Merge     MergeCommands `cmd:"" help:"Carry the customers of a fleet over to another one."`
+	JoinToken JoinTokenCmd  `cmd:"" help:"Show, create and delete tokens that admit nodes."`
+	Keys      KeysCmd       `cmd:"" help:"Show and rotate the fleet's keys: all of them, the certificate authority, or the gossip key."`
 
 	Backup  BackupCmd  `cmd:"" help:"Make, schedule and check backups."`
 	Restore RestoreCmd `cmd:"" help:"Restore a fleet from a backup, on this node."`
@@ -78,7 +80,7 @@ type cli struct {
 
 	Hook HookCmd `cmd:"" help:"Commands that other programs of this node call."`
 
-	Demo DemoCmd `cmd:"" help:"A fleet on this one machine: nodes, agents and VMs."`
+	Demo DemoCommands `cmd:"" help:"A fleet on this one machine: nodes, agents and VMs."`
 
 	kong.Plugins // commands that features add
 
@@ -123,7 +125,7 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int
 			code = int(e)
 		}
 	}()
-	var c cli
+	var c rootCmd
 	c.Stdin, c.Stdout, c.Stderr = os.Stdin, stdout, stderr
 	parser, err := parserFor(&c, args, stdout, stderr)
 	if err != nil {
@@ -148,50 +150,51 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int
 		}
 		return run(ctx, args, stdout, stderr)
 	}
-	kctx.BindTo(ctx, (*context.Context)(nil))
-	kctx.Bind(&c.Globals, parser, c.listing(), console.Arguments(kctx.Args))
-	kctx.BindTo(&c.Globals, (*console.Terminal)(nil))
-	if err := c.setUpListing(kctx); err != nil {
-		return c.fail(stderr, err)
-	}
-	if err := c.runCommand(ctx, kctx); err != nil {
-		return c.fail(stderr, err)
+	if err := c.runCommand(ctx, kctx, resolveArguments); err != nil {
+		return c.fail(stderr, withExitCode(err))
 	}
 	return exitOK
 }
 
-// parse reads a command line into c and checks its flags and arguments. It does not run the command.
-func (c *cli) parse(parser *kong.Kong, args []string) (*kong.Context, error) {
+// parse reads a command line, and checks its flags and arguments. It does not run the command.
+func (g *Globals) parse(parser *kong.Kong, args []string) (*kong.Context, error) {
 	args, err := help.Respell(parser.Model.Node, args)
 	if err != nil {
-		return nil, usageError{err}
+		return nil, usageError{Err: err}
 	}
 	kctx, err := parser.Parse(args)
 	if err != nil {
 		return nil, usageOf(err)
 	}
-	c.names = namesOf(kctx.Selected().Positional, kctx.Flags())
-	return kctx, cmp.Or(checkOneFile(kctx), cleanArguments(kctx), c.setUpEdit(kctx))
+	g.names = namesOf(kctx.Selected().Positional, kctx.Flags())
+	return kctx, cmp.Or(checkOneFile(kctx), cleanArguments(kctx), g.setUpEdit(kctx))
 }
 
-func newParser(c *cli, stdout, stderr io.Writer, options ...kong.Option) (*kong.Kong, error) {
+func newParser(c *rootCmd, stdout, stderr io.Writer, options ...kong.Option) (*kong.Kong, error) {
 	if err := c.addCommands(features()); err != nil {
 		return nil, err
 	}
-	return kong.New(c, append(options,
+	c.Build = Build{Version: buildVersion(), Features: features}
+	return kong.New(c, slices.Concat(options, c.parserOptions(), []kong.Option{
 		kong.Name("palisade"),
 		kong.Description(description),
-		kong.Vars{"kinds": wire.Kinds, "version": versionText()},
+		kong.Vars{"kinds": wire.Kinds, "version": versionText(c.Build.Version)},
 		kong.Writers(stdout, stderr),
+		kong.Exit(func(code int) { panic(exit(code)) }), //nolint:forbidigo // kong goes on if this returns; run recovers it
+	})...)
+}
+
+// parserOptions returns the options that give all commands the same grammar and help.
+func (g *Globals) parserOptions() []kong.Option {
+	return []kong.Option{
 		kong.BindToProvider((*Globals).Client),
 		kong.PostBuild(acceptValueAliases),
 		kong.PostBuild(help.AddDetails),
-		kong.PostBuild(c.applyTags),
+		kong.PostBuild(g.applyTags),
 		kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(decodeDuration)),
-		kong.Exit(func(code int) { panic(exit(code)) }), //nolint:forbidigo // kong goes on if this returns; run recovers it
 		kong.Help(printHelp),
 		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
-	)...)
+	}
 }
 
 func printHelp(o kong.HelpOptions, kctx *kong.Context) error {
@@ -203,11 +206,13 @@ func printHelp(o kong.HelpOptions, kctx *kong.Context) error {
 }
 
 // usageError is the error of a command line that can't be parsed, or whose arguments don't go together.
-type usageError struct{ error }
+type usageError struct{ Err error }
 
-func (e usageError) Unwrap() error { return e.error }
+func (e usageError) Error() string { return e.Err.Error() }
 
-func usagef(format string, args ...any) error { return usageError{fmt.Errorf(format, args...)} }
+func (e usageError) Unwrap() error { return e.Err }
+
+func usagef(format string, args ...any) error { return usageError{Err: fmt.Errorf(format, args...)} }
 
 func usageOf(err error) error {
 	var parse *kong.ParseError
@@ -222,5 +227,5 @@ func usageOf(err error) error {
 		}
 		return usagef("%w (see %s --help)", err, path)
 	}
-	return usageError{err}
+	return usageError{Err: err}
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/palisade/palisade/internal/util/console"
 )
 
-// MergeCmd has the commands that carry customers from one fleet to another.
-type MergeCmd struct {
+// MergeCommands has the commands that carry customers from one fleet to another.
+type MergeCommands struct {
 	Export MergeExportCmd `cmd:"" help:"Print this fleet's VMs, blocks, exemptions, quotas, contact data and lists, for merge import."`
 	Import MergeImportCmd `cmd:"" help:"Add the customers of another fleet to this one, before its nodes join. It overwrites nothing."`
 }

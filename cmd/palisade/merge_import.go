@@ -39,12 +39,12 @@ type merger struct {
 
 // Run implements the command. The exit code is 3 if something was refused.
 func (c *MergeImportCmd) Run(ctx context.Context, g *Globals, api *client.Client) error {
-	raw, err := g.readUnpacked(c.File)
+	raw, err := readUnpacked(g, c.File)
 	if err == nil {
 		raw, err = decodeText(raw)
 	}
 	if err != nil {
-		return usageError{err}
+		return usageError{Err: err}
 	}
 	m := &merger{t: g, api: api, force: c.Force, known: map[string]client.VM{}, copies: map[string]string{}, added: map[string]int{}}
 	if err := json.Unmarshal(raw, &m.mergeFile); err != nil || m.Fleet == "" {

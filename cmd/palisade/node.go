@@ -77,8 +77,8 @@ func printNode(t console.Terminal, n *client.Node) error {
 	printf(t, "  healthy    %s\n", yes(n.Healthy))
 	if n.Certificate != nil {
 		printf(t, "  reached    peers %s, gossip %s, API %s\n", cell(n.Address), cell(n.Gossip), cell(cmp.Or(n.API, "only on the node")))
-		printf(t, "  member     %s, zone %s, joined %s\n", cell(n.State), cell(cmp.Or(n.Zone, "none")), local(n.JoinedAt))
-		printf(t, "  certified  %d until %s\n", n.Certificate.Serial, local(n.Certificate.NotAfter))
+		printf(t, "  member     %s, zone %s, joined %s\n", cell(n.State), cell(cmp.Or(n.Zone, "none")), localTime(n.JoinedAt))
+		printf(t, "  certified  %d until %s\n", n.Certificate.Serial, localTime(n.Certificate.NotAfter))
 	}
 	if n.State == "retired" {
 		printf(t, "  data       %s\n", wipeText(n))
@@ -93,7 +93,7 @@ func printNode(t console.Terminal, n *client.Node) error {
 		printf(t, "  problem    %s\n", cell(n.Problem))
 	}
 	if !n.LastHeard.IsZero() {
-		printf(t, "  heard      %s\n", local(n.LastHeard))
+		printf(t, "  heard      %s\n", localTime(n.LastHeard))
 	}
 	return nil
 }
@@ -154,18 +154,18 @@ func (c *EventsCmd) Run(ctx context.Context, g *Globals, api *client.Client) err
 		case err != nil:
 			return err
 		}
-		if err := g.printEvent(&e); err != nil {
+		if err := printEvent(g, &e); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (g *Globals) printEvent(e *client.Event) error {
+func printEvent(g *Globals, e *client.Event) error {
 	if g.JSON() {
 		return printLine(g.Stdout, e)
 	}
-	_, err := fmt.Fprintf(g.Stdout, "%s  %6d  %-15s  %s\n", local(e.At), e.Index, cell(e.Type), eventText(e))
+	_, err := fmt.Fprintf(g.Stdout, "%s  %6d  %-15s  %s\n", localTime(e.At), e.Index, cell(e.Type), eventText(e))
 	return err
 }
 

@@ -19,7 +19,7 @@ func (c *NodeBypassCmd) Run(ctx context.Context, g *Globals) error {
 	if len(g.Server) > 0 || os.Geteuid() != 0 {
 		return usagef("this acts on the node where it runs: run it there as root, without --server")
 	}
-	cfg, err := agent.BootConfig(c.Config, features()...) // a broken config must not stand in the way of an emergency
+	cfg, err := agent.BootConfig(c.Config, g.Build.Features()...) // a broken config must not stand in the way of an emergency
 	if err != nil {
 		g.Note("%s; going on with the data directory %s\n", clean(err.Error()), cell(cfg.DataDir))
 	}

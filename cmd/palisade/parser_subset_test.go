@@ -13,7 +13,7 @@ import (
 
 func grammarFor(t *testing.T, line string) *kong.Node {
 	t.Helper()
-	parser, err := parserFor(&cli{}, strings.Fields(line), io.Discard, io.Discard)
+	parser, err := parserFor(&rootCmd{}, strings.Fields(line), io.Discard, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}

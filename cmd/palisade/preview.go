@@ -77,7 +77,7 @@ func printImpact(t console.Terminal, i *client.Impact) {
 		printf(t, "  addresses    %d\n", i.Addresses)
 	}
 	for _, target := range i.ChangedHands {
-		printf(t, "  CHANGED HANDS  %s\n", cell(target.Text(local)))
+		printf(t, "  CHANGED HANDS  %s\n", cell(target.Text(localTime)))
 	}
 	var reasons protectionReasons
 	for _, w := range i.Guards {

@@ -15,7 +15,7 @@ import (
 )
 
 func TestPromisedCommandsAndFlags(t *testing.T) {
-	p, err := newParser(&cli{}, io.Discard, io.Discard)
+	p, err := newParser(&rootCmd{}, io.Discard, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -24,11 +24,11 @@ type RecoverCmd struct {
 }
 
 func (c *RecoverCmd) Run(ctx context.Context, g *Globals) error {
-	cfg, err := agent.LoadConfig(c.Config, features()...)
+	cfg, err := agent.LoadConfig(c.Config, g.Build.Features()...)
 	if err != nil {
 		return err
 	}
-	p, err := agent.PlanRecover(cfg, g.quietLogger())
+	p, err := agent.PlanRecover(cfg, quietLogger(g))
 	if err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (c *RecoverCmd) Run(ctx context.Context, g *Globals) error {
 		}
 		printRecoverPlan(&plan, p)
 	}
-	if err := g.confirmText(c.LoseQuorum, p.Fleet, "--yes-lose-quorum", "Type the id of the fleet to go on"); err != nil {
+	if err := confirmText(g, c.LoseQuorum, p.Fleet, "--yes-lose-quorum", "Type the id of the fleet to go on"); err != nil {
 		return err
 	}
 	done, err := p.Do(ctx, "unix:"+strconv.Itoa(os.Getuid()), seal)
@@ -101,12 +101,12 @@ func printAfterRefound(t console.Terminal, epoch uint64) {
 	printf(t, "Then look at the blocks that only kernels still have (PROBLEM in node ls), block again what is to stay, and remove the rest:\n  palisade settle %d\n", epoch)
 }
 
-func (g *Globals) quietLogger() *slog.Logger {
+func quietLogger(g *Globals) *slog.Logger {
 	return slog.New(slog.NewTextHandler(g.Stderr, &slog.HandlerOptions{Level: slog.LevelWarn}))
 }
 
 // confirmText compares the text that was given with a flag, or that the user types now, with want. It returns an error if they differ.
-func (g *Globals) confirmText(given, want, flag, question string) error {
+func confirmText(g *Globals, given, want, flag, question string) error {
 	if given != "" {
 		if given != want {
 			return usagef("%s: %q is not %q: nothing was done", flag, given, want)

@@ -11,7 +11,7 @@ import (
 )
 
 func TestTheReferenceIsCurrent(t *testing.T) {
-	parser, err := newParser(&cli{}, io.Discard, io.Discard)
+	parser, err := newParser(&rootCmd{}, io.Discard, io.Discard)
 	if err != nil {
 		t.Fatal(err)
 	}

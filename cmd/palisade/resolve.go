@@ -46,7 +46,7 @@ func namesHelp(names string) string {
 
 // resolveArguments replaces what was typed by the ids that the command needs. With verify, it also looks up the names of VMs, which
 // the command's own request would resolve.
-func (g *Globals) resolveArguments(ctx context.Context, kctx *kong.Context, verify bool) error {
+func resolveArguments(ctx context.Context, g *Globals, kctx *kong.Context, verify bool) error {
 	command := kctx.Selected()
 	explicit := slices.ContainsFunc([]string{"vm", "prefix", "account", "list", "remote", "create"}, func(name string) bool {
 		f := flagNamed(command, name)

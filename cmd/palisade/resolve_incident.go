@@ -80,7 +80,7 @@ func openIncidents(ctx context.Context, api *client.Client, vm string) (lines []
 	err = api.Get(ctx, "/v1/incidents", url.Values{"vm": {vm}}, &all) // lists the open ones first
 	for _, i := range all.Items {
 		if i.Ended == nil {
-			lines = append(lines, incidentLine{id: i.ID, kind: i.Kind, after: ", since " + local(i.Began)})
+			lines = append(lines, incidentLine{id: i.ID, kind: i.Kind, after: ", since " + localTime(i.Began)})
 		}
 	}
 	return lines, err

@@ -58,7 +58,7 @@ func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 	if _, err := os.Stat(c.Config); err != nil && c.Config != setup.ConfigOfService { // a typing error must not choose the default data_dir
 		return fmt.Errorf("--config: %w", err)
 	}
-	n, err := c.load(netip.Addr{})
+	n, err := c.load(g, netip.Addr{})
 	if err != nil {
 		return err
 	}
@@ -79,7 +79,7 @@ func (c *RestoreCmd) Run(ctx context.Context, g *Globals) error {
 	if err := c.prepare(ctx, g, n, content); err != nil {
 		return err
 	}
-	p, err := agent.PlanRestore(ctx, n.Config, content, g.quietLogger())
+	p, err := agent.PlanRestore(ctx, n.Config, content, quietLogger(g))
 	if err != nil {
 		return err
 	}
@@ -219,11 +219,11 @@ func (c *RestoreCmd) confirm(g *Globals, p *agent.RestorePlan, lost int) error {
 	case c.Yes:
 		return nil
 	}
-	return g.confirmText("", p.Fleet, "", "Type the id of the fleet to go on")
+	return confirmText(g, "", p.Fleet, "", "Type the id of the fleet to go on")
 }
 
 func (c *RestoreCmd) printPlan(g *Globals, p *agent.RestorePlan, files *filestore.Contents, prefixes map[string]string) {
-	printf(g, "backup    of fleet %s, epoch %d, log index %d, made %s by %s\n", p.Fleet, p.Epoch, p.Index, local(p.At), cell(p.Header.Node))
+	printf(g, "backup    of fleet %s, epoch %d, log index %d, made %s by %s\n", p.Fleet, p.Epoch, p.Index, localTime(p.At), cell(p.Header.Node))
 	printFiles(g.Stdout, files)
 	if c.NoFiles {
 		printf(g, "          they are not restored, because of --no-files\n")

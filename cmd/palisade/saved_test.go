@@ -24,7 +24,7 @@ func TestFilesAreReadHoweverTheyWereSaved(t *testing.T) {
 	const token = "plt_0123456789abcdef"
 	g := &Globals{TokenFile: path}
 	texttest.Case[string]{Sample: token + "\n", Want: token, Read: saved(g.token)}.Check(t)
-	texttest.Case[string]{Sample: token + "\n", Want: token, Read: saved(func() (string, error) { return g.joinToken("") })}.Check(t)
+	texttest.Case[string]{Sample: token + "\n", Want: token, Read: saved(func() (string, error) { return readJoinToken(g, "") })}.Check(t)
 
 	const password = "correct horse " + texttest.Name
 	const spaces = "white space around the password"
@@ -37,7 +37,7 @@ func TestFilesAreReadHoweverTheyWereSaved(t *testing.T) {
 
 	const bulk = `{"target":{"account":"` + texttest.Name + `"}}`
 	texttest.Case[string]{Sample: bulk + "\n", Want: bulk, Read: saved(func() (string, error) {
-		raw, err := g.readUnpacked(path)
+		raw, err := readUnpacked(g, path)
 		if err != nil {
 			return "", err
 		}

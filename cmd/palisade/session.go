@@ -22,11 +22,11 @@ func (c *SessionLsCmd) Run(ctx context.Context, t console.Terminal, api *client.
 	head := []string{"ID", "USER", "SCOPE", "FROM", "SINCE", "LAST USED", "ENDS"}
 	items := recent(list.since, api.Sessions(ctx, c.User))
 	return printList(t, items, head, func(s client.Session) []string {
-		end := local(s.ExpiresAt)
+		end := localTime(s.ExpiresAt)
 		if s.Expired {
 			end = "ended"
 		}
-		return []string{s.ID, withDisplayName(s.User, s.DisplayName), s.Scope, s.From, local(s.CreatedAt), local(s.LastUsed), end}
+		return []string{s.ID, withDisplayName(s.User, s.DisplayName), s.Scope, s.From, localTime(s.CreatedAt), localTime(s.LastUsed), end}
 	})
 }
 

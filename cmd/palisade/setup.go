@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
 	"github.com/palisade/palisade/internal/linux/datadir"
 	"github.com/palisade/palisade/internal/util/console"
@@ -27,19 +28,20 @@ type newNodeFlags struct {
 // newNode is the config of a machine that is to become a node.
 type newNode struct {
 	agent.Config
-	flags  *newNodeFlags
-	blank  *setup.Blank // nil if the admin has written the config
-	values setup.Values
+	flags    *newNodeFlags
+	features func() []feature.Feature
+	blank    *setup.Blank // nil if the admin has written the config
+	values   setup.Values
 	// renumbered is the text of a filled-in config in which a retired id was replaced, until it is written.
 	renumbered string
 }
 
 // load reads the config, and fills in what a blank one lacks, without writing it. from is the address with which this machine has reached
 // the fleet, if it has.
-func (f *newNodeFlags) load(from netip.Addr) (n *newNode, err error) {
-	n = &newNode{flags: f, blank: setup.ReadBlank(f.Config)}
+func (f *newNodeFlags) load(g *Globals, from netip.Addr) (n *newNode, err error) {
+	n = &newNode{flags: f, features: g.Build.Features, blank: setup.ReadBlank(f.Config)}
 	if n.blank == nil {
-		if n.Config, err = agent.LoadConfig(f.Config, features()...); err != nil {
+		if n.Config, err = agent.LoadConfig(f.Config, n.features()...); err != nil {
 			return nil, err
 		}
 		listen, _ := netip.ParseAddrPort(n.Cluster.Listen) // the config was validated
@@ -63,7 +65,7 @@ func (f *newNodeFlags) load(from netip.Addr) (n *newNode, err error) {
 		n.values.Address, err = setup.OnlyAddress()
 	}
 	if err != nil {
-		return nil, usageError{err}
+		return nil, usageError{Err: err}
 	}
 	if err := n.parse(); err != nil {
 		return nil, err
@@ -94,7 +96,7 @@ func (n *newNode) replaceID(id, name string) (err error) {
 	if n.renumbered, err = setup.WithID(n.flags.Config, id, name); err != nil {
 		return err
 	}
-	if n.Config, err = agent.ParseConfig(n.renumbered, features()...); err != nil || n.Node.ID != id {
+	if n.Config, err = agent.ParseConfig(n.renumbered, n.features()...); err != nil || n.Node.ID != id {
 		return errors.Join(fmt.Errorf("the node.id in %s was retired; change it to a new id, such as %q", n.flags.Config, id), err)
 	}
 	return nil
@@ -140,7 +142,7 @@ func (n *newNode) finish(ctx context.Context, t console.Terminal) (started bool,
 }
 
 func (n *newNode) parse() (err error) {
-	if n.Config, err = agent.ParseConfig(n.blank.Filled(n.values), features()...); err != nil {
+	if n.Config, err = agent.ParseConfig(n.blank.Filled(n.values), n.features()...); err != nil {
 		return fmt.Errorf("%s: %w", n.flags.Config, err)
 	}
 	return nil

@@ -16,6 +16,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -59,18 +60,27 @@ func (m *targetsMapper) Decode(ctx *kong.DecodeContext, target reflect.Value) er
 	return nil
 }
 
+// A Resolver replaces the arguments that have the tag "names" by ids. With verify, it also checks that a VM exists.
+type Resolver func(ctx context.Context, g *Globals, kctx *kong.Context, verify bool) error
+
 // runCommand runs the parsed command, once for each of its targets.
-func (g *Globals) runCommand(ctx context.Context, kctx *kong.Context) error {
+func (g *Globals) runCommand(ctx context.Context, kctx *kong.Context, resolve Resolver) error {
+	kctx.BindTo(ctx, (*context.Context)(nil))
+	kctx.Bind(g, kctx.Kong, g.listing(), console.Arguments(kctx.Args))
+	kctx.BindTo(g, (*console.Terminal)(nil))
+	if err := g.setUpListing(kctx); err != nil {
+		return err
+	}
 	if g.listing().interactive {
 		g.accountNames = g.accountNamesFromAPI(ctx)
 	}
 	if arg := repeatedArgument(kctx.Selected()); arg != nil {
 		if m, ok := arg.Mapper.(*targetsMapper); ok && len(m.targets) > 1 {
-			b := batch{g: g, kctx: kctx, command: kctx.Selected(), argument: arg}
+			b := batch{g: g, resolve: resolve, kctx: kctx, command: kctx.Selected(), argument: arg}
 			return b.run(ctx, m.targets)
 		}
 	}
-	err := g.resolveArguments(ctx, kctx, false)
+	err := resolve(ctx, g, kctx, false)
 	if err == nil {
 		err = kctx.Run()
 	}
@@ -81,6 +91,7 @@ func (g *Globals) runCommand(ctx context.Context, kctx *kong.Context) error {
 // batch runs one command for several targets.
 type batch struct {
 	g        *Globals
+	resolve  Resolver
 	kctx     *kong.Context
 	command  *kong.Node
 	argument *kong.Positional
@@ -130,7 +141,7 @@ func (b *batch) prepare(ctx context.Context, targets []string) ([]invocation, er
 	for _, target := range targets {
 		b.command.Target.Set(parsed)
 		b.argument.Target.SetString(target)
-		err := b.g.resolveArguments(ctx, b.kctx, true)
+		err := b.resolve(ctx, b.g, b.kctx, true)
 		if resolved := b.argument.Target.String(); err == nil && !seen[resolved] {
 			seen[resolved] = true
 			if key := flagNamed(b.command, "key"); key != nil && key.Target.String() != "" {

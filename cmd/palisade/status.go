@@ -125,7 +125,7 @@ func printProblems(t console.Terminal, list []client.NodeProblem) {
 	for _, p := range list {
 		since := ""
 		if !p.Since.IsZero() {
-			since = " since " + local(p.Since)
+			since = " since " + localTime(p.Since)
 		}
 		printf(t, "  %s  %s  %s%s\n      %s\n", p.Severity, cell(p.Node), p.Code, since, cell(p.Text))
 	}

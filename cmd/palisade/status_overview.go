@@ -51,7 +51,7 @@ func optionalDocument[T any](ctx context.Context, api *client.Client, path strin
 
 func printOverview(t console.Terminal, s *fullStatus) {
 	if s.Backups != nil {
-		printf(t, "backups   %s\n", cell(s.Backups.Text(local)))
+		printf(t, "backups   %s\n", cell(s.Backups.Text(localTime)))
 	}
 	if s.Checklist == nil {
 		return

@@ -103,16 +103,16 @@ func (t *textTable) row(cells ...string) {
 
 func (t *textTable) flush() error { return t.w.Flush() }
 
-// local writes a time for people, with their zone.
-func local(t time.Time) string {
+// localTime writes a time for people, with their zone.
+func localTime(t time.Time) string {
 	if t.IsZero() {
 		return "never"
 	}
 	return text.Time(t)
 }
 
-// brief writes a time for a table: without year and seconds if it is in the present year, otherwise only the date.
-func brief(t, now time.Time) string {
+// briefTime writes a time for a table: without year and seconds if it is in the present year, otherwise only the date.
+func briefTime(t, now time.Time) string {
 	switch t, now := t.Local(), now.Local(); {
 	case t.IsZero():
 		return ""
@@ -123,12 +123,12 @@ func brief(t, now time.Time) string {
 	}
 }
 
-// optional returns a time as local does, but "" if it is not set.
-func optional(t time.Time) string {
+// optionalTime returns a time as localTime does, but "" if it is not set.
+func optionalTime(t time.Time) string {
 	if t.IsZero() {
 		return ""
 	}
-	return local(t)
+	return localTime(t)
 }
 
 // count returns a number with its noun, such as "2 VMs".
@@ -206,7 +206,7 @@ func some(list []string, limit int) string { return text.FirstFew(list, limit, "
 func delay(changed, at time.Time) string {
 	d := at.Sub(changed)
 	if d < 0 || d > 10*time.Second {
-		return "since " + local(at)
+		return "since " + localTime(at)
 	}
 	return fmt.Sprintf("+%.1f ms", float64(d.Microseconds())/1000)
 }
@@ -226,7 +226,7 @@ func noteText(t console.Terminal, note string) string {
 // printBlock shows one block, where it is in force and where not.
 func printBlock(t console.Terminal, b *client.Block) {
 	printf(t, "%s  %s  %s  reason %s  by %s  %s\n",
-		b.ID, cell(targetText(b)), cell(what(b)), cell(b.Reason), cell(b.Actor), local(b.CreatedAt))
+		b.ID, cell(targetText(b)), cell(what(b)), cell(b.Reason), cell(b.Actor), localTime(b.CreatedAt))
 	if name := accountName(t, b.Target.Account); name != "" {
 		printf(t, "  customer: %s\n", cell(name))
 	}
@@ -248,13 +248,13 @@ func printBlock(t console.Terminal, b *client.Block) {
 		changed, verb = b.CreatedAt, "agreed with"
 		if b.Paused {
 			verb = "paused on"
-			printf(t, "  paused, returns %s\n", local(b.StartsAt))
+			printf(t, "  paused, returns %s\n", localTime(b.StartsAt))
 		} else {
-			printf(t, "  starts %s\n", local(b.StartsAt))
+			printf(t, "  starts %s\n", localTime(b.StartsAt))
 		}
 	case "active":
 		if !b.StartsAt.IsZero() {
-			printf(t, "  started %s\n", local(b.StartedAt))
+			printf(t, "  started %s\n", localTime(b.StartedAt))
 		}
 	case "ended":
 		changed, verb = b.LiftedAt, "lifted on"
@@ -265,10 +265,10 @@ func printBlock(t console.Terminal, b *client.Block) {
 		case "schedule:reassigned":
 			why = "because the address went to another customer"
 		}
-		printf(t, "  ended %s, %s\n", local(b.LiftedAt), why)
+		printf(t, "  ended %s, %s\n", localTime(b.LiftedAt), why)
 	default:
 		changed, verb = b.LiftedAt, "lifted on"
-		printf(t, "  lifted by %s  %s\n", cell(b.LiftedBy), local(b.LiftedAt))
+		printf(t, "  lifted by %s  %s\n", cell(b.LiftedBy), localTime(b.LiftedAt))
 	}
 	if b.UnblockNote != "" {
 		printf(t, "  unblock note: %s\n", cell(b.UnblockNote))
@@ -290,7 +290,7 @@ func printBlock(t console.Terminal, b *client.Block) {
 		printf(t, "  %s %s\n", verb, strings.Join(on, ", "))
 	}
 	for _, u := range b.Unconfirmed {
-		printf(t, "  not confirmed on %s since %s%s\n", cell(u.Node), local(u.Since), because(u.Why))
+		printf(t, "  not confirmed on %s since %s%s\n", cell(u.Node), localTime(u.Since), because(u.Why))
 	}
 	printUpstream(t, b)
 	if b.Counters != nil && b.Counters.Packets > 0 {

@@ -28,7 +28,7 @@ func (c *TokenLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Cl
 	items := recent(list.since, api.Tokens(ctx))
 	err := printList(t, items, []string{"NAME", "SCOPE", "EXPIRES", "CREATED", "BY", "LAST USED", "LAST FROM", "ONLY FROM"},
 		func(token client.Token) []string {
-			end := optional(token.ExpiresAt)
+			end := optionalTime(token.ExpiresAt)
 			switch {
 			case token.Expired:
 				end = "expired"
@@ -37,7 +37,7 @@ func (c *TokenLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Cl
 			}
 			first = first || token.Name == firstToken
 			listed = append(listed, token)
-			return []string{token.Name, token.Scope, end, local(token.CreatedAt), token.Actor, day(token.LastUsed), token.LastFrom,
+			return []string{token.Name, token.Scope, end, localTime(token.CreatedAt), token.Actor, day(token.LastUsed), token.LastFrom,
 				strings.Join(token.From, " ")}
 		})
 	for _, token := range listed {
@@ -80,9 +80,9 @@ func (c *TokenCreateCmd) Run(ctx context.Context, t console.Terminal, api *clien
 	return show(t, token, err, func(token *client.NewToken) error {
 		printf(t, "%s\n", cell(token.Secret))
 		if c.Expires == nil {
-			t.Note("the token %s expires at %s; --expires says when, or never\n", cell(token.Name), local(token.ExpiresAt))
+			t.Note("the token %s expires at %s; --expires says when, or never\n", cell(token.Name), localTime(token.ExpiresAt))
 		} else if !token.ExpiresAt.IsZero() {
-			t.Note("the token %s expires at %s\n", cell(token.Name), local(token.ExpiresAt))
+			t.Note("the token %s expires at %s\n", cell(token.Name), localTime(token.ExpiresAt))
 		}
 		return nil
 	})

@@ -47,7 +47,7 @@ func (c *TokenRotateCmd) Run(ctx context.Context, t console.Terminal, api *clien
 		}
 		noteOldSecrets(t, token.Token)
 		if !token.ExpiresAt.IsZero() {
-			t.Note("the token %s expires at %s\n", cell(token.Name), local(token.ExpiresAt))
+			t.Note("the token %s expires at %s\n", cell(token.Name), localTime(token.ExpiresAt))
 		}
 		return nil
 	})
@@ -61,9 +61,9 @@ func noteOldSecrets(t console.Terminal, token client.Token) {
 		}
 		use := ""
 		if !s.LastUsed.IsZero() {
-			use = ", and was used at " + local(s.LastUsed) + " from " + cell(s.LastFrom)
+			use = ", and was used at " + localTime(s.LastUsed) + " from " + cell(s.LastFrom)
 		}
 		name := cell(token.Name)
-		t.Note("an old secret of %s is valid until %s%s; to end it now: palisade token rotate %s --finish\n", name, local(s.ExpiresAt), use, name)
+		t.Note("an old secret of %s is valid until %s%s; to end it now: palisade token rotate %s --finish\n", name, localTime(s.ExpiresAt), use, name)
 	}
 }

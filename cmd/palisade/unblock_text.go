@@ -26,7 +26,7 @@ func unblockText(b *client.Block) string {
 	case u.Action == "scheduled" && b.State == "active":
 		return "stays blocked for now"
 	case u.Action == "lifted" && !u.Until.IsZero():
-		return "lifted, since it would have ended before " + local(u.Until) + "; billing and policies may block again from then on"
+		return "lifted, since it would have ended before " + localTime(u.Until) + "; billing and policies may block again from then on"
 	default:
 		return u.Action
 	}
@@ -37,7 +37,7 @@ func exceptionText(e wire.BlockException) string {
 	if e.EndsAt.IsZero() {
 		return name
 	}
-	return name + " until " + local(e.EndsAt) + lastDay(e.EndsAt)
+	return name + " until " + localTime(e.EndsAt) + lastDay(e.EndsAt)
 }
 
 // consequences returns warnings about a written block whose target will not be free, or not blocked, when the caller expects it.
@@ -52,7 +52,7 @@ func consequences(b *client.Block) (warnings []string) {
 	for _, other := range b.OutlastedBy {
 		end := "which has no end"
 		if !other.EndsAt.IsZero() {
-			end = "until " + local(other.EndsAt)
+			end = "until " + localTime(other.EndsAt)
 		}
 		warnings = append(warnings, fmt.Sprintf("%s stays blocked by %s (%s), %s. To end that block: palisade unblock %[2]s [--at TIME]",
 			targetText(b), other.Block, other.Reason, end))

@@ -37,7 +37,7 @@ func (c *UninstallCmd) Run(ctx context.Context, g *Globals) error {
 		return err
 	}
 	service := path == setup.ConfigOfService
-	cfg, err := agent.BootConfig(c.Config, features()...)
+	cfg, err := agent.BootConfig(c.Config, g.Build.Features()...)
 	_, identity := os.Stat(cfg.CAFile())
 	member := !errors.Is(identity, fs.ErrNotExist)
 	unused := !member && setup.ReadBlank(c.Config) != nil // an invalid config may name another data_dir

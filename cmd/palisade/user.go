@@ -33,7 +33,7 @@ func (c *UserLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Cli
 	items := recent(list.since, api.Users(ctx))
 	return printList(t, items, []string{"NAME", "SCOPE", "CREATED", "CHANGED BY", "LAST LOGIN", "FROM", "CODES"},
 		func(u client.User) []string {
-			return []string{u.Name, u.Scope, local(u.CreatedAt), u.Actor, optional(u.LastLogin), u.LastFrom, yes(!u.CodesSince.IsZero())}
+			return []string{u.Name, u.Scope, localTime(u.CreatedAt), u.Actor, optionalTime(u.LastLogin), u.LastFrom, yes(!u.CodesSince.IsZero())}
 		})
 }
 

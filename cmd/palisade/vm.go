@@ -131,7 +131,7 @@ func printVM(t console.Terminal, v *client.VM) error {
 		printf(t, "  question   it has the id of an earlier VM, whose blocks and settings still apply; see palisade successor --help\n")
 	}
 	if !v.ArchivedAt.IsZero() {
-		printf(t, "  archived   %s\n", local(v.ArchivedAt))
+		printf(t, "  archived   %s\n", localTime(v.ArchivedAt))
 	}
 	printf(t, "  addresses  %s\n", cell(strings.Join(v.Addresses, ", ")))
 	if len(v.Declared) > 0 {
@@ -156,13 +156,13 @@ func printVM(t console.Terminal, v *client.VM) error {
 		printf(t, "  device     %s  %s  %s  (traffic is not counted)\n", cell(d.Name), cell(d.Type), note)
 	}
 	if m := v.Migration; m != nil {
-		printf(t, "  migration  %s since %s, begun %s\n", cell(migrationText(m)), local(m.ChangedAt), local(m.StartedAt))
+		printf(t, "  migration  %s since %s, begun %s\n", cell(migrationText(m)), localTime(m.ChangedAt), localTime(m.StartedAt))
 	}
 	if s := v.Sighting; s != nil {
-		printf(t, "  seen       %s on %s, %s (not committed yet)\n", cell(s.Phase), cell(s.Node), local(s.At))
+		printf(t, "  seen       %s on %s, %s (not committed yet)\n", cell(s.Phase), cell(s.Node), localTime(s.At))
 	}
 	if !v.DoNotBlockUntil.IsZero() {
-		printf(t, "  protect    not blocked for unpaid before %s\n", local(v.DoNotBlockUntil)+lastDay(v.DoNotBlockUntil))
+		printf(t, "  protect    not blocked for unpaid before %s\n", localTime(v.DoNotBlockUntil)+lastDay(v.DoNotBlockUntil))
 	}
 	if v.SourceGuard != "inherit" || v.GuardedSource != nil {
 		printf(t, "  anti-spoof %s%s\n", v.SourceGuard, boundTo(v.GuardedSource))
@@ -170,7 +170,7 @@ func printVM(t console.Terminal, v *client.VM) error {
 	if v.SynProxy != nil {
 		printf(t, "  SYN proxy  %s\n", proxyText(v.SynProxy))
 	}
-	for _, fact := range factsOf(v.Details) {
+	for _, fact := range factsOf(t, v.Details) {
 		printf(t, "  %-10s %s\n", fact.Name, cell(fact.Text))
 	}
 	effect := restrictionText(&v.Restriction)
@@ -182,10 +182,14 @@ func printVM(t console.Terminal, v *client.VM) error {
 }
 
 // factsOf returns what features report about a VM.
-func factsOf(details wire.Details) (all []feature.Fact) {
-	for _, f := range features() {
+func factsOf(t console.Terminal, details wire.Details) (all []feature.Fact) {
+	g, ok := t.(*Globals)
+	if !ok {
+		return nil
+	}
+	for _, f := range g.Build.Features() {
 		if document, known := details[f.Name]; known && f.Describe != nil {
-			all = append(all, f.Describe(document, local)...)
+			all = append(all, f.Describe(document, localTime)...)
 		}
 	}
 	return all

@@ -17,23 +17,23 @@ func (c *VMLsCmd) had(ctx context.Context, t console.Terminal, list listing) err
 	query := map[string]string{"address": c.Address, "limit": "1000"}
 	if !c.At.IsZero() {
 		query["at"] = c.At.UTC().Format(time.RFC3339)
-		asked := "at " + local(c.At.Time)
+		asked := "at " + localTime(c.At.Time)
 		if c.At.Precision > 0 {
 			until := c.At.Add(c.At.Precision)
 			query["until"] = until.UTC().Format(time.RFC3339)
-			asked = "between " + local(c.At.Time) + " and " + local(until)
+			asked = "between " + localTime(c.At.Time) + " and " + localTime(until)
 		}
 		t.Note("who had %s %s\n", cell(c.Address), asked)
 	}
 	return console.Show(ctx, t, "/v1/owners", query, func(out *owners.Owners) error {
 		var rows [][]string
 		for _, tenancy := range out.Items {
-			from, until := local(tenancy.From), "now"
+			from, until := localTime(tenancy.From), "now"
 			if tenancy.Earlier {
 				from = "before " + from
 			}
 			if !tenancy.Until.IsZero() {
-				until = local(tenancy.Until)
+				until = localTime(tenancy.Until)
 			}
 			id, name := tenancy.VM, tenancy.Name
 			if id == "" {
@@ -45,7 +45,7 @@ func (c *VMLsCmd) had(ctx context.Context, t console.Terminal, list listing) err
 			return err
 		}
 		if len(rows) == 0 || c.At.Before(out.Since) && !c.At.IsZero() {
-			t.Note("who had an address before %s, and no longer then, is not known\n", local(out.Since))
+			t.Note("who had an address before %s, and no longer then, is not known\n", localTime(out.Since))
 		}
 		return nil
 	})
