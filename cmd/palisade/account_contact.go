@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
 	"slices"
 	"time"
 
@@ -80,3 +81,7 @@ type silentTerminal struct{ console.Terminal }
 
 func (silentTerminal) PrintText(string) error { return nil }
 func (silentTerminal) PrintJSON(any) error    { return nil }
+
+func profilePath(account string) string {
+	return "/v1/accounts/" + url.PathEscape(account) + "/profile"
+}

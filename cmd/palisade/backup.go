@@ -99,22 +99,6 @@ func usageIf(err error) error {
 	return usageError{Err: err}
 }
 
-// maxSecretFile is the largest number of bytes that are read from a file with a passphrase or keys.
-const maxSecretFile = 64 << 10
-
-func (g *Globals) readSecret(path string) ([]byte, error) {
-	in, err := g.open(path)
-	if err != nil {
-		return nil, usageError{Err: err}
-	}
-	defer in.Close()
-	text, err := io.ReadAll(io.LimitReader(in, maxSecretFile))
-	if err != nil {
-		return nil, fmt.Errorf("read %s: %w", path, err)
-	}
-	return text, nil
-}
-
 func reportBackup(w io.Writer, c *backup.Content, file string) {
 	verdict := "whole"
 	if c.Files == nil {

@@ -154,17 +154,3 @@ func warnNotCutOff(t console.Terminal, results []client.BulkResult) {
 		t.Note("palisade: warning: %s\n", clean(open.Error()))
 	}
 }
-
-// refusedError says that some elements of a bulk request were refused. The refusals were printed before.
-type refusedError struct {
-	refused, of int
-	first       *client.Problem
-}
-
-// Error implements error.
-func (e *refusedError) Error() string {
-	return fmt.Sprintf("%d of %s refused", e.refused, count(e.of, "element"))
-}
-
-// Unwrap gives the first refusal.
-func (e *refusedError) Unwrap() error { return e.first }

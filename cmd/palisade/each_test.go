@@ -2,29 +2,11 @@ package main
 
 import (
 	"bytes"
-	"net"
 	"net/http"
-	"net/http/httptest"
 	"path"
-	"path/filepath"
 	"strings"
 	"testing"
 )
-
-// serveSocket starts an HTTP server for a handler on a Unix socket. It returns the path of the socket; the server stops with the test.
-func serveSocket(t *testing.T, h http.HandlerFunc) string {
-	t.Helper()
-	socket := filepath.Join(t.TempDir(), "s")
-	l, err := net.Listen("unix", socket)
-	if err != nil {
-		t.Fatal(err)
-	}
-	srv := httptest.NewUnstartedServer(h)
-	srv.Listener = l
-	srv.Start()
-	t.Cleanup(srv.Close)
-	return socket
-}
 
 // TestCommandsGoOnAfterANameThatDoesNotExist: a command that stopped half-way can be repeated unchanged, because it skips the names that
 // are gone. Without quorum, commands stop.

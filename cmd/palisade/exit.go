@@ -8,10 +8,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs"
+	"io/fs" //nolint:depguard // to give it back, see main
 	"net"
 	"net/http"
 	"os"
+	"slices"
 	"strings"
 
 	"github.com/palisade/palisade/httpapi/client"
@@ -256,4 +257,45 @@ func problemFor(err error, code int) *client.Problem {
 		p.Title, p.Code, p.Detail = "Cannot connect", "cannot_connect", cmp.Or(untrusted(err), p.Detail)
 	}
 	return p
+}
+
+// usageError is the error of a command line that can't be parsed, or whose arguments don't go together.
+type usageError struct{ Err error }
+
+func (e usageError) Error() string { return e.Err.Error() }
+
+func (e usageError) Unwrap() error { return e.Err }
+
+func usagef(format string, args ...any) error { return usageError{Err: fmt.Errorf(format, args...)} }
+
+// refusedError says that some elements of a bulk request were refused. The refusals were printed before.
+type refusedError struct {
+	refused, of int
+	first       *client.Problem
+}
+
+// Error implements error.
+func (e *refusedError) Error() string {
+	return fmt.Sprintf("%d of %s refused", e.refused, count(e.of, "element"))
+}
+
+// Unwrap gives the first refusal.
+func (e *refusedError) Unwrap() error { return e.first }
+
+// stillHeldError says that a block is lifted, but that the nodes of VMs may still enforce it. The result was printed.
+type stillHeldError []client.StillBlocked
+
+func (e stillHeldError) Error() string {
+	var lines []string
+	for _, vm := range e {
+		lines = append(lines, fmt.Sprintf("%s may still be cut off: it runs on %s; %s", cmp.Or(vm.Name, vm.VM), vm.Node, vm.Why))
+	}
+	return firstOf(lines)
+}
+
+// isAbsent reports whether a look-up found nothing that the caller may see, or the word can't be the name of such an object.
+func isAbsent(err error) bool {
+	p, ok := errors.AsType[*client.Problem](err)
+	return ok && p.Code != wire.CodeAmbiguous &&
+		slices.Contains([]int{http.StatusNotFound, http.StatusForbidden, http.StatusUnprocessableEntity}, p.Status)
 }

@@ -239,7 +239,3 @@ func (c *JoinCmd) await(ctx context.Context, t console.Terminal, cfg agent.Confi
 		}
 	}
 }
-
-// twoNodes is what the admin of a fleet of two must know.
-const twoNodes = "a fleet of two has one voter: if it fails, nothing can be changed until it is back or you run palisade recover. " +
-	"A small third node avoids that"

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/text"
+	"github.com/palisade/palisade/internal/util/wan"
 )
 
 // labelled is for a table's cell. CSV keeps the bare name, because programs read it.
@@ -70,3 +71,6 @@ func (g *Globals) suggestLabelled(ctx context.Context, command *kong.Node, failu
 		g.Note("  and more; see palisade vm ls --search\n")
 	}
 }
+
+// lookupTimeout is short, because the word may only be a mistyped command.
+const lookupTimeout = wan.CallTimeout

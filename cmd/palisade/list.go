@@ -11,8 +11,6 @@ import (
 	"strings"
 	"time"
 
-	"golang.org/x/term"
-
 	"github.com/palisade/palisade/agent/kit/edit"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -237,11 +235,6 @@ func (p *progress) end() {
 	if p.show && !p.last.IsZero() {
 		fmt.Fprint(p.to, "\r\033[K")
 	}
-}
-
-func isTerminal(w io.Writer) bool {
-	f, ok := w.(*os.File)
-	return ok && term.IsTerminal(int(f.Fd()))
 }
 
 // ListPatchCmd changes a list.

@@ -4,14 +4,11 @@ import (
 	"encoding/csv"
 	"io"
 	"slices"
-	"strconv"
 	"strings"
 
 	"github.com/alecthomas/kong"
 
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
-	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -103,30 +100,4 @@ func (o *csvOutput) row(cells ...string) {
 func (o *csvOutput) flush() error {
 	o.records.Flush()
 	return o.records.Error()
-}
-
-// printBlocksCSV prints blocks with whole texts and times, and the same columns in every state.
-func printBlocksCSV(t console.Terminal, blocks []client.Block) error {
-	table := newTable(t, "ID", "TARGET", "VM NAME", "KIND", "DIRECTION", "PORTS", "RATE", "REASON", "STATE", "BY", "CREATED", "STARTS",
-		"SINCE", "UNTIL", "LIFTED", "LIFTED BY", "NODES", "UNCONFIRMED", "DROPPED", "NOTE")
-	for _, b := range blocks {
-		var ports []string
-		for _, p := range b.Ports {
-			ports = append(ports, p.String())
-		}
-		var rate, dropped string
-		if b.Rate != nil {
-			rate = b.Rate.String()
-		}
-		if b.Counters != nil {
-			dropped = strconv.FormatUint(b.Counters.Packets, 10)
-		}
-		if b.NewOnly {
-			b.Direction = "new-only"
-		}
-		table.row(b.ID, targetText(&client.Block{Target: b.Target}), b.VMName, b.Kind, b.Direction, strings.Join(ports, ", "), rate, b.Reason,
-			b.State, b.Actor, optionalTime(b.CreatedAt), optionalTime(b.StartsAt), optionalTime(b.Since), until(&b), optionalTime(b.LiftedAt), b.LiftedBy,
-			strconv.Itoa(len(b.Receipts)), strconv.Itoa(len(b.Unconfirmed)), dropped, b.Note)
-	}
-	return table.flush()
 }

@@ -2,20 +2,15 @@
 package main
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"io"
 	"log" //nolint:depguard // to give it back, see main
 	"os"
 	"os/signal"
-	"reflect"
 	"runtime"
 	"slices"
-	"strings"
 	"syscall"
-	"time"
 
 	"github.com/alecthomas/kong"
 
@@ -156,20 +151,6 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int
 	return exitOK
 }
 
-// parse reads a command line, and checks its flags and arguments. It does not run the command.
-func (g *Globals) parse(parser *kong.Kong, args []string) (*kong.Context, error) {
-	args, err := help.Respell(parser.Model.Node, args)
-	if err != nil {
-		return nil, usageError{Err: err}
-	}
-	kctx, err := parser.Parse(args)
-	if err != nil {
-		return nil, usageOf(err)
-	}
-	g.names = namesOf(kctx.Selected().Positional, kctx.Flags())
-	return kctx, cmp.Or(checkOneFile(kctx), cleanArguments(kctx), g.setUpEdit(kctx))
-}
-
 func newParser(c *rootCmd, stdout, stderr io.Writer, options ...kong.Option) (*kong.Kong, error) {
 	if err := c.addCommands(features()); err != nil {
 		return nil, err
@@ -182,50 +163,4 @@ func newParser(c *rootCmd, stdout, stderr io.Writer, options ...kong.Option) (*k
 		kong.Writers(stdout, stderr),
 		kong.Exit(func(code int) { panic(exit(code)) }), //nolint:forbidigo // kong goes on if this returns; run recovers it
 	})...)
-}
-
-// parserOptions returns the options that give all commands the same grammar and help.
-func (g *Globals) parserOptions() []kong.Option {
-	return []kong.Option{
-		kong.BindToProvider((*Globals).Client),
-		kong.PostBuild(acceptValueAliases),
-		kong.PostBuild(help.AddDetails),
-		kong.PostBuild(g.applyTags),
-		kong.TypeMapper(reflect.TypeFor[time.Duration](), kong.MapperFunc(decodeDuration)),
-		kong.Help(printHelp),
-		kong.ConfigureHelp(kong.HelpOptions{Compact: true, NoExpandSubcommands: true}),
-	}
-}
-
-func printHelp(o kong.HelpOptions, kctx *kong.Context) error {
-	if kctx.Selected() != nil {
-		return kong.DefaultHelpPrinter(o, kctx)
-	}
-	help.Overview(kctx.Stdout)
-	return nil
-}
-
-// usageError is the error of a command line that can't be parsed, or whose arguments don't go together.
-type usageError struct{ Err error }
-
-func (e usageError) Error() string { return e.Err.Error() }
-
-func (e usageError) Unwrap() error { return e.Err }
-
-func usagef(format string, args ...any) error { return usageError{Err: fmt.Errorf(format, args...)} }
-
-func usageOf(err error) error {
-	var parse *kong.ParseError
-	if errors.As(err, &parse) && parse.Context != nil {
-		path := "palisade"
-		if n := parse.Context.Selected(); n != nil {
-			path = help.PathOf(n)
-			if rest, ok := strings.CutPrefix(err.Error(), "unknown flag --"); ok {
-				name, _, _ := strings.Cut(rest, ",") // kong goes on with flags that only look alike: --list for --limit
-				return usagef("unknown flag --%s (see %s --help)%s", name, path, help.FlagHint(n, name))
-			}
-		}
-		return usagef("%w (see %s --help)", err, path)
-	}
-	return usageError{Err: err}
 }

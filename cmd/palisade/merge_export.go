@@ -4,7 +4,6 @@ import (
 	"context"
 	"encoding/json"
 	"iter"
-	"net/url"
 	"slices"
 
 	"github.com/palisade/palisade/httpapi/client"
@@ -148,10 +147,6 @@ func (f *mergeFile) readAccounts(ctx context.Context, api *client.Client) error 
 	err := api.Get(ctx, "/v1/quotas", nil, &quotas)
 	f.Quotas = quotas.Items
 	return err
-}
-
-func profilePath(account string) string {
-	return "/v1/accounts/" + url.PathEscape(account) + "/profile"
 }
 
 // readVMs leaves out deleted VMs, and removes what refers to them: their ids may go to other customers.

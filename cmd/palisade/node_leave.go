@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
 )
@@ -118,4 +119,13 @@ func (c *SettleCmd) Run(ctx context.Context, t console.Terminal, api *client.Cli
 	}
 	printf(t, "epoch %d is settled: nodes remove blocks that only their kernels still have\n", c.Epoch)
 	return nil
+}
+
+func silentNodes(s *client.Status) (ids []string) {
+	for _, p := range s.Problems {
+		if p.Code == wire.ProblemSilent {
+			ids = append(ids, p.Node)
+		}
+	}
+	return ids
 }

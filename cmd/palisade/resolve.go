@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -15,34 +14,6 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/console"
 )
-
-// Values of the tag "names", which says what an argument stands for.
-const (
-	namesBlock     = "block"     // a block to change
-	namesAnyBlock  = "any-block" // a block to read, which may be on more than what was typed
-	namesUnblocked = "unblocked" // a block that was just unblocked
-	namesIncident  = "incident"
-	namesProposal  = "proposal" // an incident whose response waits for approval
-	namesResponse  = "response" // an incident whose response waits for approval, or is in force
-	namesVM        = "vm"
-	namesTarget    = "target" // a target of blocks, in a command with the flags of Sort
-)
-
-func namesHelp(names string) string {
-	switch names {
-	case namesBlock, namesAnyBlock, namesUnblocked:
-		return " Or a VM, an account, an address or a list that has one block."
-	case namesIncident:
-		return " Or a VM that has one open incident."
-	case namesProposal:
-		return " Or a VM that has one waiting proposal."
-	case namesResponse:
-		return " Or a VM that has one open response."
-	case namesVM:
-		return " An address stands for the VM that has it."
-	}
-	return ""
-}
 
 // resolveArguments replaces what was typed by the ids that the command needs. With verify, it also looks up the names of VMs, which
 // the command's own request would resolve.
@@ -100,13 +71,6 @@ func selectSort(ctx context.Context, api *client.Client, command *kong.Node, wor
 		flagNamed(command, "list").Target.SetBool(t.List != "")
 	}
 	return err
-}
-
-// isAbsent reports whether a look-up found nothing that the caller may see, or the word can't be the name of such an object.
-func isAbsent(err error) bool {
-	p, ok := errors.AsType[*client.Problem](err)
-	return ok && p.Code != wire.CodeAmbiguous &&
-		slices.Contains([]int{http.StatusNotFound, http.StatusForbidden, http.StatusUnprocessableEntity}, p.Status)
 }
 
 // resolveVM returns the id of the VM that has an address. Other words stay as they are, unless verify is set.

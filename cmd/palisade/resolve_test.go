@@ -17,7 +17,7 @@ func TestAHintedAddressSelectsNoVM(t *testing.T) {
 		_, _ = io.WriteString(w, `{"items":[{"id":"vm-1","addresses":["192.0.2.1","192.0.2.2","192.0.2.8/29"],
 			"declared":["192.0.2.8/29"],"nics":[{"addresses":["192.0.2.1"]}]}]}`)
 	})}
-	api, err := g.quietClient()
+	api, err := g.Client()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -189,15 +189,6 @@ func (f *joinFlags) check(ctx context.Context, t console.Terminal, o setup.Optio
 	return nil
 }
 
-// alreadySo says that a command had nothing to do.
-func alreadySo(t console.Terminal, what string) error {
-	if t.JSON() {
-		return t.PrintJSON(map[string]bool{"already": true})
-	}
-	t.Note("already so: %s\n", cell(what))
-	return nil
-}
-
 func failures(found []setup.Finding) (err error) {
 	for _, f := range found {
 		if f.Result == setup.Failed {

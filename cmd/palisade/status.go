@@ -137,3 +137,7 @@ func age(ms int64) string {
 	}
 	return (time.Duration(ms) * time.Millisecond).String() + " old"
 }
+
+// twoNodes is what the admin of a fleet of two must know.
+const twoNodes = "a fleet of two has one voter: if it fails, nothing can be changed until it is back or you run palisade recover. " +
+	"A small third node avoids that"

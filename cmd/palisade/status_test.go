@@ -1,9 +1,6 @@
 package main
 
 import (
-	"bytes"
-	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/palisade/palisade/httpapi/client"
@@ -20,13 +17,5 @@ func TestOnlyItsOwnBypassMakesANodeUnwell(t *testing.T) {
 		if why := (&StatusCmd{Ignore: []string{"bypassed"}}).unwell(&s); why != "" {
 			t.Errorf("with an ignored bypass on %s: %q", nodes, why)
 		}
-	}
-}
-
-func TestStatusWithoutAnAgentNamesInitAndJoin(t *testing.T) {
-	var out bytes.Buffer
-	code := run(t.Context(), []string{"status", "--retry-for", "0", "--socket", filepath.Join(t.TempDir(), "s")}, &out, &out)
-	if code != exitUnavailable || !strings.Contains(out.String(), "palisade init") || !strings.Contains(out.String(), "palisade join") {
-		t.Errorf("exit code %d: %s", code, &out)
 	}
 }

@@ -9,9 +9,6 @@ import (
 	"github.com/palisade/palisade/internal/util/console"
 )
 
-// mostNamed is the largest number of VMs that a warning names.
-const mostNamed = 5
-
 // stillBlocked names the VMs that other blocks still cut off after b was lifted. If there are none, it says how the target of b stays
 // restricted. It returns "" if the target is not restricted.
 func stillBlocked(b *client.Block) string {
@@ -34,9 +31,6 @@ func stillBlocked(b *client.Block) string {
 	return firstOf(lines)
 }
 
-// stillHeldError says that a block is lifted, but that the nodes of VMs may still enforce it. The result was printed.
-type stillHeldError []client.StillBlocked
-
 func stillHeld(b *client.Block) (held stillHeldError) {
 	for _, vm := range b.StillBlocked {
 		if vm.Why != "" {
@@ -44,14 +38,6 @@ func stillHeld(b *client.Block) (held stillHeldError) {
 		}
 	}
 	return held
-}
-
-func (e stillHeldError) Error() string {
-	var lines []string
-	for _, vm := range e {
-		lines = append(lines, fmt.Sprintf("%s may still be cut off: it runs on %s; %s", cmp.Or(vm.Name, vm.VM), vm.Node, vm.Why))
-	}
-	return firstOf(lines)
 }
 
 // together returns one block with every VM and node for which the lift of one of the blocks is not complete. Each occurs only once.
@@ -88,12 +74,4 @@ func warnStillBlocked(t console.Terminal, results []client.BulkResult) {
 			t.Note("palisade: warning: %s\n", clean(text))
 		}
 	}
-}
-
-// firstOf joins the first lines, and says how many more there are.
-func firstOf(lines []string) string {
-	if more := len(lines) - mostNamed; more > 0 {
-		lines = append(lines[:mostNamed:mostNamed], fmt.Sprintf("and %d more VMs", more))
-	}
-	return strings.Join(lines, "\n")
 }

@@ -3,9 +3,13 @@ package main
 import (
 	"context"
 	"fmt"
+	"io"
 	"iter"
+	"os"
 	"slices"
 	"strings"
+
+	"golang.org/x/term"
 
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -100,4 +104,18 @@ func tryEach(names []string, do func(name string) error) (done []string, err err
 		return done, failed
 	}
 	return done, nil
+}
+
+func isTerminal(w io.Writer) bool {
+	f, ok := w.(*os.File)
+	return ok && term.IsTerminal(int(f.Fd()))
+}
+
+// alreadySo says that a command had nothing to do.
+func alreadySo(t console.Terminal, what string) error {
+	if t.JSON() {
+		return t.PrintJSON(map[string]bool{"already": true})
+	}
+	t.Note("already so: %s\n", cell(what))
+	return nil
 }

@@ -15,7 +15,6 @@ import (
 	"github.com/palisade/palisade/cmd/palisade/internal/setup"
 	"github.com/palisade/palisade/cmd/palisade/internal/uninstall"
 	"github.com/palisade/palisade/httpapi/client"
-	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/linux/hook"
 	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/loop"
@@ -141,15 +140,6 @@ func (c *UninstallCmd) planLeaving(ctx context.Context, g *Globals) ([]uninstall
 		}
 		return leaveFleet(ctx, g, api, s.Node, c.Force && len(s.NeededBy) > 0)
 	}}}, nil
-}
-
-func silentNodes(s *client.Status) (ids []string) {
-	for _, p := range s.Problems {
-		if p.Code == wire.ProblemSilent {
-			ids = append(ids, p.Node)
-		}
-	}
-	return ids
 }
 
 // leaveFleet retires this node, once the others have a quorum without it. force gives up the links of moved VMs, never the quorum.

@@ -1,0 +1,15 @@
+package main
+
+import (
+	"path/filepath"
+	"testing"
+
+	"github.com/palisade/palisade/internal/testutil/texttest"
+)
+
+func TestAJoinTokenIsReadHoweverItWasSaved(t *testing.T) {
+	const token = "plt_0123456789abcdef"
+	g := &Globals{TokenFile: filepath.Join(t.TempDir(), "file")}
+	read := func() (string, error) { return readJoinToken(g, "") }
+	texttest.Case[string]{Sample: token + "\n", Want: token, Read: readSaved(g.TokenFile, read)}.Check(t)
+}
