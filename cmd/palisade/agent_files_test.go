@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/cmd/palisade/internal/machine"
 )
 
 func TestTheCheckOpensEachFileOfTheConfig(t *testing.T) {
@@ -23,7 +24,7 @@ func TestTheCheckOpensEachFileOfTheConfig(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		return openNamedFiles(cfg, all)
+		return machine.OpenNamedFiles(cfg, all)
 	}
 	text := strings.ReplaceAll(`[node]
 id = "n1"

@@ -6,6 +6,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 )
 
 func TestStandardAndOriginalNamesMeanTheSame(t *testing.T) {
@@ -15,7 +17,7 @@ func TestStandardAndOriginalNamesMeanTheSame(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		kctx, err := c.parse(parser, strings.Fields(line))
+		kctx, err := c.Parse(parser, strings.Fields(line))
 		if err != nil {
 			t.Fatalf("palisade %s: %v", line, err)
 		}
@@ -67,7 +69,7 @@ func TestWordsThatAreNoCommandsAreRefused(t *testing.T) {
 	} {
 		var stderr strings.Builder
 		code := run(t.Context(), append(strings.Fields(line), "--socket", t.TempDir()+"/none"), io.Discard, &stderr)
-		if code != exitUsage || !strings.Contains(stderr.String(), advice) {
+		if code != cli.ExitUsage || !strings.Contains(stderr.String(), advice) {
 			t.Errorf("palisade %s: exit code %d, %s; want %q", line, code, &stderr, advice)
 		}
 	}

@@ -9,10 +9,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
+	"github.com/palisade/palisade/cmd/palisade/internal/clitest"
 )
 
 func TestAuditSinceHasNoDefaultLimitAndReadsNoOlderPages(t *testing.T) {
-	socket := serveSocket(t, func(w http.ResponseWriter, r *http.Request) {
+	socket := clitest.ServeSocket(t, func(w http.ResponseWriter, r *http.Request) {
 		if strings.Contains(r.URL.RawQuery, "older") {
 			t.Error("an older page was read")
 			return
@@ -31,7 +34,7 @@ func TestAuditSinceHasNoDefaultLimitAndReadsNoOlderPages(t *testing.T) {
 
 func TestExportThatBreaksOffLeavesNoFile(t *testing.T) {
 	whole := false
-	socket := serveSocket(t, func(w http.ResponseWriter, _ *http.Request) {
+	socket := clitest.ServeSocket(t, func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = io.WriteString(w, "{}\n")
 		if !whole {
 			_ = http.NewResponseController(w).Flush()
@@ -40,14 +43,14 @@ func TestExportThatBreaksOffLeavesNoFile(t *testing.T) {
 	})
 	file := filepath.Join(t.TempDir(), "audit.jsonl")
 	args := []string{"audit", "export", file, "--socket", socket}
-	if code := run(t.Context(), args, io.Discard, io.Discard); code == exitOK {
+	if code := run(t.Context(), args, io.Discard, io.Discard); code == cli.ExitOK {
 		t.Error("a part of the audit counts as an export")
 	}
 	if _, err := os.Stat(file); !os.IsNotExist(err) {
 		t.Errorf("a partial file is left: %v", err)
 	}
 	whole = true
-	if code := run(t.Context(), args, io.Discard, io.Discard); code != exitOK {
+	if code := run(t.Context(), args, io.Discard, io.Discard); code != cli.ExitOK {
 		t.Errorf("the next try: exit code %d", code)
 	}
 }

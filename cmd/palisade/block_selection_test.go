@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -17,7 +18,7 @@ func TestATerminalLeavesOutBans(t *testing.T) {
 		"block ls --json": true, "block ls -o csv": true, "block ls 203.0.113.9": true, "schedule --search 203.0": true,
 	} {
 		code, screen := f.onTerminal(line, "")
-		if code != exitOK || strings.Contains(screen, "203.0.113.9") != listed || strings.Contains(screen, "bans are left out") == listed {
+		if code != cli.ExitOK || strings.Contains(screen, "203.0.113.9") != listed || strings.Contains(screen, "bans are left out") == listed {
 			t.Errorf("palisade %s: exit code %d:\n%s", line, code, screen)
 		}
 	}

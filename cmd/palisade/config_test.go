@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/api"
@@ -128,7 +129,7 @@ func (f *configFleet) writesNothing(code int, command string, patterns ...string
 func (f *configFleet) apply(content string, patterns ...string) {
 	f.t.Helper()
 	f.write("f.toml", content)
-	f.exits(exitOK, "config apply FILE", patterns...)
+	f.exits(cli.ExitOK, "config apply FILE", patterns...)
 }
 
 func TestConfigExportIsIdenticalOnAnEmptyFleet(t *testing.T) {
@@ -150,36 +151,36 @@ func TestConfigExportIsIdenticalOnAnEmptyFleet(t *testing.T) {
 		t.Setenv(name, value)
 	}
 	first, second := newConfigFleet(t), newConfigFleet(t)
-	t.Setenv("BACKUP_KEY", regexp.MustCompile(`age1\w{50,}`).FindString(first.exits(exitOK, "backup keygen FILE.key")))
+	t.Setenv("BACKUP_KEY", regexp.MustCompile(`age1\w{50,}`).FindString(first.exits(cli.ExitOK, "backup keygen FILE.key")))
 	first.write("f.toml", fleetconfig.Recommended+string(everything))
-	first.writesNothing(exitDrift, "config diff FILE", `create \[rules.staff\]`)
-	first.exits(exitOK, "config apply FILE")
-	first.writesNothing(exitOK, "config apply FILE", "^no changes\n$")
-	first.writesNothing(exitOK, "config diff FILE --prune", "^no changes\n$")
-	first.exits(exitOK, "block add --all-vms --port udp/19 --direction in")
-	first.exits(exitOK, "policy set by-hand --on scan --mode propose --step drop")
-	export := first.exits(exitOK, "config export", `\[blocks.all-vms-`, `account = "alice"`, `max_connections = 2`)
+	first.writesNothing(cli.ExitDrift, "config diff FILE", `create \[rules.staff\]`)
+	first.exits(cli.ExitOK, "config apply FILE")
+	first.writesNothing(cli.ExitOK, "config apply FILE", "^no changes\n$")
+	first.writesNothing(cli.ExitOK, "config diff FILE --prune", "^no changes\n$")
+	first.exits(cli.ExitOK, "block add --all-vms --port udp/19 --direction in")
+	first.exits(cli.ExitOK, "policy set by-hand --on scan --mode propose --step drop")
+	export := first.exits(cli.ExitOK, "config export", `\[blocks.all-vms-`, `account = "alice"`, `max_connections = 2`)
 	for _, s := range objects.Sections() {
 		if !strings.Contains(export, "\n["+s.Name) {
 			t.Errorf("the section %s is not tested; add it to testdata/everything.toml", s.Name)
 		}
 	}
 	first.write("f.toml", export)
-	first.writesNothing(exitOK, "config diff FILE --prune", "^no changes\n$")
+	first.writesNothing(cli.ExitOK, "config diff FILE --prune", "^no changes\n$")
 
 	second.write("f.toml", export)
-	second.writesNothing(exitRefused, "config apply FILE", `f.toml:\d+: channels.mail.* in place of its secret`)
+	second.writesNothing(cli.ExitRefused, "config apply FILE", `f.toml:\d+: channels.mail.* in place of its secret`)
 	for name, value := range secrets {
 		t.Setenv("PALISADE_"+name, value)
 	}
-	second.exits(exitOK, "config apply FILE")
-	if copied := second.exits(exitOK, "config export"); copied != export {
+	second.exits(cli.ExitOK, "config apply FILE")
+	if copied := second.exits(cli.ExitOK, "config export"); copied != export {
 		t.Errorf("the second fleet exports:\n%s", copied)
 	}
 	second.write("f.toml", "[settings]")
-	second.exits(exitOK, "config apply FILE --prune", `delete \[backups`, `delete \[feeds`, `delete \[ignored`, `delete \[recipients.hook`)
-	second.writesNothing(exitOK, "config apply FILE --prune", "^no changes\n$")
-	second.exits(exitOK, "config export", `\[recipients.alice\]`, `\[rules.alice\]`, `\[lists.drop\]`, `\[networks`)
+	second.exits(cli.ExitOK, "config apply FILE --prune", `delete \[backups`, `delete \[feeds`, `delete \[ignored`, `delete \[recipients.hook`)
+	second.writesNothing(cli.ExitOK, "config apply FILE --prune", "^no changes\n$")
+	second.exits(cli.ExitOK, "config export", `\[recipients.alice\]`, `\[rules.alice\]`, `\[lists.drop\]`, `\[networks`)
 }
 
 func TestConfigExampleOfTheManual(t *testing.T) {
@@ -197,7 +198,7 @@ func TestConfigExampleOfTheManual(t *testing.T) {
 
 func TestConfigErrorsNameTheirLinesAndChangeNothing(t *testing.T) {
 	f := newConfigFleet(t)
-	f.exits(exitOK, "policy set of-web --vm web --mode tell")
+	f.exits(cli.ExitOK, "policy set of-web --vm web --mode tell")
 	for _, c := range [][2]string{
 		{"[polices.a]", `:2: polices: unknown section`},
 		{"[[policies]]", `:2: policies: must be a table`},
@@ -221,43 +222,43 @@ func TestConfigErrorsNameTheirLinesAndChangeNothing(t *testing.T) {
 		{"[blocks.a]\ntarget.prefix = '198.18.0.1'\n[blocks.b]\ntarget.prefix = '198.18.0.1/32'", `:4: blocks.b: is the same block`},
 	} {
 		f.write("f.toml", "[protected.'203.0.113.9']\n"+c[0])
-		f.writesNothing(exitRefused, "config apply FILE --overwrite", "f.toml"+c[1])
+		f.writesNothing(cli.ExitRefused, "config apply FILE --overwrite", "f.toml"+c[1])
 	}
 	f.write("f.toml", "# nothing\n")
-	f.writesNothing(exitRefused, "config apply FILE --prune", "is empty")
+	f.writesNothing(cli.ExitRefused, "config apply FILE --prune", "is empty")
 }
 
 func TestConfigKeepsChangesOfOthers(t *testing.T) {
 	f := newConfigFleet(t)
 	f.apply("[policies.a]\nmax_vms = 1\n[settings]\nmax_vms = 7")
-	f.exits(exitOK, "settings set --max-addresses 99")
-	f.writesNothing(exitOK, "config apply FILE")
+	f.exits(cli.ExitOK, "settings set --max-addresses 99")
+	f.writesNothing(cli.ExitOK, "config apply FILE")
 	f.apply("[policies.a]\nmax_vms = 2\n[settings]\nmax_vms = 8")
-	f.exits(exitOK, "config export", "max_addresses = 99")
+	f.exits(cli.ExitOK, "config export", "max_addresses = 99")
 
-	f.exits(exitOK, "policy set a --mode tell --max-vms 3")
-	f.writesNothing(exitRefused, "config apply FILE", "f.toml:1: policies.a: was changed by token:root")
+	f.exits(cli.ExitOK, "policy set a --mode tell --max-vms 3")
+	f.writesNothing(cli.ExitRefused, "config apply FILE", "f.toml:1: policies.a: was changed by token:root")
 	review := func() string {
-		return regexp.MustCompile(`--plan \w+`).FindString(f.writesNothing(exitDrift, "config diff FILE", "! conflict"))
+		return regexp.MustCompile(`--plan \w+`).FindString(f.writesNothing(cli.ExitDrift, "config diff FILE", "! conflict"))
 	}
 	reviewed := review()
-	f.exits(exitOK, "policy set a --mode tell --max-vms 4")
-	f.writesNothing(exitRefused, "config apply FILE "+reviewed, "since that diff")
-	f.exits(exitOK, "config apply FILE "+review())
+	f.exits(cli.ExitOK, "policy set a --mode tell --max-vms 4")
+	f.writesNothing(cli.ExitRefused, "config apply FILE "+reviewed, "since that diff")
+	f.exits(cli.ExitOK, "config apply FILE "+review())
 
-	f.exits(exitOK, "policy rm a")
-	f.writesNothing(exitRefused, "config apply FILE", "was deleted since")
-	f.exits(exitOK, "config apply FILE --overwrite")
+	f.exits(cli.ExitOK, "policy rm a")
+	f.writesNothing(cli.ExitRefused, "config apply FILE", "was deleted since")
+	f.exits(cli.ExitOK, "config apply FILE --overwrite")
 
 	f.write("f.toml", "[policies.a]\nmax_vms = 5\n[settings]\nmax_vms = 9")
-	f.beforeCommit.Store(new(func() { f.exits(exitOK, "policy set a --mode tell --max-vms 6") }))
-	f.exits(exitRefused, "config apply FILE", "was changed by")
-	f.exits(exitOK, "config export", "max_vms = 6", "max_vms = 8")
+	f.beforeCommit.Store(new(func() { f.exits(cli.ExitOK, "policy set a --mode tell --max-vms 6") }))
+	f.exits(cli.ExitRefused, "config apply FILE", "was changed by")
+	f.exits(cli.ExitOK, "config export", "max_vms = 6", "max_vms = 8")
 }
 
 func TestConfigAppliedTwiceAtOnceAddsOneBlock(t *testing.T) {
 	f := newConfigFleet(t)
-	f.beforeCommit.Store(new(func() { f.exits(exitOK, "config apply FILE", "create") }))
+	f.beforeCommit.Store(new(func() { f.exits(cli.ExitOK, "config apply FILE", "create") }))
 	f.apply("[blocks.a]\ntarget.prefix = '198.18.0.1'", "no changes")
 	if n := f.View().CountBlocks(); n != 1 {
 		t.Errorf("there are %d blocks", n)
@@ -269,19 +270,19 @@ func TestConfigComparesSecrets(t *testing.T) {
 	f.write("mail.url", "smtp://ann:SECRET1@mail.example.com\r\n")
 	f.apply("[channels.mail]\nurl.file = 'mail.url'\nfrom = 'a@example.com'")
 	f.sealKey.Add(1)
-	f.writesNothing(exitOK, "config apply FILE", "no changes")
+	f.writesNothing(cli.ExitOK, "config apply FILE", "no changes")
 	f.write("mail.url", "smtp://ann:SECRET11@mail.example.com")
-	f.writesNothing(exitDrift, "config diff FILE", "a secret differs")
-	f.exits(exitOK, "config apply FILE")
-	f.writesNothing(exitOK, "config diff FILE")
-	f.exits(exitOK, "notify channels set mail smtp://ann:SECRET12@mail.example.com --from a@example.com")
-	f.writesNothing(exitRefused, "config apply FILE", "was changed by")
+	f.writesNothing(cli.ExitDrift, "config diff FILE", "a secret differs")
+	f.exits(cli.ExitOK, "config apply FILE")
+	f.writesNothing(cli.ExitOK, "config diff FILE")
+	f.exits(cli.ExitOK, "notify channels set mail smtp://ann:SECRET12@mail.example.com --from a@example.com")
+	f.writesNothing(cli.ExitRefused, "config apply FILE", "was changed by")
 	f.apply("[channels.b]\nurl = 'smtp://ann:SECRET1@mail.example.com'\nfrom = 'a@example.com'", "f.toml:2: channels.b.url may have a secret")
 	f.apply("[feeds.paid]\nurl = 'https://lists.example/0123456789abcdef01234567/ips.txt'\ninterval = '1h'")
-	f.exits(exitOK, "config export", `the URL in line \d+ may have a key.*}\n`)
+	f.exits(cli.ExitOK, "config export", `the URL in line \d+ may have a key.*}\n`)
 
 	f.Set(func() { clear(f.answers) })
-	f.writesNothing(exitRefused, "config apply FILE", "older version")
+	f.writesNothing(cli.ExitRefused, "config apply FILE", "older version")
 }
 
 func TestConfigPruneSparesCustomers(t *testing.T) {
@@ -294,18 +295,18 @@ func TestConfigPruneSparesCustomers(t *testing.T) {
 		"notify recipients set alice --email alice@example.com", "notify rules set alice --events incident --to alice --owners alice",
 		"protected add 203.0.113.9",
 	} {
-		f.exits(exitOK, command)
+		f.exits(cli.ExitOK, command)
 	}
 	f.write("f.toml", "[thresholds.fleet]\nmail = 1")
-	f.writesNothing(exitOK, "config apply FILE", "kept without --prune: .*policies.old")
+	f.writesNothing(cli.ExitOK, "config apply FILE", "kept without --prune: .*policies.old")
 	f.write("f.toml", "[thresholds.fleet]\nmail = 1\n[protected.'198.18.0.1']") // possible only once the block is lifted
-	f.writesNothing(exitRefused, "config apply FILE --prune", "f.toml: protected.203.0.113.9/32: was set by token:root outside the file")
-	out := f.exits(exitOK, "config apply FILE --prune --overwrite", "- scan = 2", `delete \[policies.old`, `delete \[blocks.old`)
+	f.writesNothing(cli.ExitRefused, "config apply FILE --prune", "f.toml: protected.203.0.113.9/32: was set by token:root outside the file")
+	out := f.exits(cli.ExitOK, "config apply FILE --prune --overwrite", "- scan = 2", `delete \[policies.old`, `delete \[blocks.old`)
 	if strings.Count(out, "delete [") != 3 || f.View().CountActive() != 2 {
 		t.Errorf("%d blocks are left after:\n%s", f.View().CountActive(), out)
 	}
-	f.exits(exitOK, "policy ls", "of-vm", "of-account")
-	f.exits(exitOK, "incident overrides", `vm:vm-1 +web +mail +5 `, `account:alice +- +scan +off`, `fleet +- +mail +1 .*\nvm:`)
+	f.exits(cli.ExitOK, "policy ls", "of-vm", "of-account")
+	f.exits(cli.ExitOK, "incident overrides", `vm:vm-1 +web +mail +5 `, `account:alice +- +scan +off`, `fleet +- +mail +1 .*\nvm:`)
 }
 
 func TestConfigStandingBlocks(t *testing.T) {
@@ -314,33 +315,33 @@ func TestConfigStandingBlocks(t *testing.T) {
 	wantOnly := func(id string) {
 		t.Helper()
 		if b, found := f.View().Block(id); !found || b.State != fsm.BlockActive || !b.EndsAt.IsZero() || f.View().CountActive() != 1 {
-			t.Fatalf("%s is not the only standing block:\n%s", id, f.exits(exitOK, "block ls"))
+			t.Fatalf("%s is not the only standing block:\n%s", id, f.exits(cli.ExitOK, "block ls"))
 		}
 	}
-	f.exits(exitOK, "block add --all-vms --port tcp/25,tcp/465 --direction out")
-	f.exits(exitOK, "block except b1 web")
+	f.exits(cli.ExitOK, "block add --all-vms --port tcp/25,tcp/465 --direction out")
+	f.exits(cli.ExitOK, "block except b1 web")
 	f.apply("[blocks.a]" + block + "ports = ['tcp/465', 'tcp/25']")
-	f.writesNothing(exitOK, "config apply FILE --prune", "no changes")
+	f.writesNothing(cli.ExitOK, "config apply FILE --prune", "no changes")
 	f.write("f.toml", "[blocks.renamed]"+block+"ports = ['tcp/465', 'tcp/25']\nnote = 'new'")
-	f.exits(exitOK, "config apply FILE --prune")
+	f.exits(cli.ExitOK, "config apply FILE --prune")
 	wantOnly("b1")
 
 	f.Apply(fsm.PatchBlock{ID: "b1", EndsAt: new(f.View().Time().AddDate(0, 0, 1))})
-	f.writesNothing(exitRefused, "config apply FILE", "was changed")
-	f.exits(exitOK, "config apply FILE --overwrite", "- ends_at")
+	f.writesNothing(cli.ExitRefused, "config apply FILE", "was changed")
+	f.exits(cli.ExitOK, "config apply FILE --overwrite", "- ends_at")
 	wantOnly("b1")
 
 	f.apply("[blocks.renamed]" + block + "ports = ['tcp/25']")
 	wantOnly("b2")
-	f.exits(exitOK, "exemption ls", "vm-1.*b2")
+	f.exits(cli.ExitOK, "exemption ls", "vm-1.*b2")
 	f.write("f.toml", "[blocks.renamed]"+block+"ports = ['tcp/25']\nreason = 'other'")
-	f.writesNothing(exitRefused, "config apply FILE", "exemptions")
-	f.exits(exitOK, "config apply FILE --force")
+	f.writesNothing(cli.ExitRefused, "config apply FILE", "exemptions")
+	f.exits(cli.ExitOK, "config apply FILE --force")
 	wantOnly("b3")
 
 	for range 2 {
-		f.exits(exitOK, "block add --all-vms --port udp/19")
+		f.exits(cli.ExitOK, "block add --all-vms --port udp/19")
 	}
-	f.exits(exitOK, "config apply FILE --prune --overwrite", `delete \[blocks.all-vms-`)
+	f.exits(cli.ExitOK, "config apply FILE --prune --overwrite", `delete \[blocks.all-vms-`)
 	wantOnly("b3")
 }

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
+	"github.com/palisade/palisade/cmd/palisade/internal/demo"
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -19,8 +21,8 @@ func TestTheDemoShowsItsPage(t *testing.T) {
 	f := apitest.New(t)
 	socket, url := listen(t, f)
 	var out bytes.Buffer
-	g := &Globals{Stdout: &out}
-	printPage(g, "palisade", fleet.Status{Nodes: []fleet.NodeStatus{{Name: "node-1", API: url, Socket: socket}}})
+	g := &cli.Globals{Stdout: &out}
+	demo.PrintPage(g, "palisade", fleet.Status{Nodes: []fleet.NodeStatus{{Name: "node-1", API: url, Socket: socket}}})
 	lines := strings.Split(strings.TrimSpace(out.String()), "\n")
 	if !strings.Contains(lines[0], url+"/") {
 		t.Errorf("it does not say where the page is: %s", lines[0])

@@ -6,12 +6,15 @@ import (
 	"path"
 	"strings"
 	"testing"
+
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
+	"github.com/palisade/palisade/cmd/palisade/internal/clitest"
 )
 
 // TestCommandsGoOnAfterANameThatDoesNotExist: a command that stopped half-way can be repeated unchanged, because it skips the names that
 // are gone. Without quorum, commands stop.
 func TestCommandsGoOnAfterANameThatDoesNotExist(t *testing.T) {
-	socket := serveSocket(t, func(w http.ResponseWriter, r *http.Request) {
+	socket := clitest.ServeSocket(t, func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Content-Type", "application/problem+json")
 		switch path.Base(r.URL.Path) {
 		case "gone":
@@ -30,8 +33,8 @@ func TestCommandsGoOnAfterANameThatDoesNotExist(t *testing.T) {
 		code           int
 		done, messages string
 	}{
-		{"gone a b", exitRefused, "a, b", "no such name"},
-		{"a gone b late c", exitUnavailable, "a, b", "no such name,no leader"},
+		{"gone a b", cli.ExitRefused, "a, b", "no such name"},
+		{"a gone b late c", cli.ExitUnavailable, "a, b", "no such name,no leader"},
 	} {
 		for command, want := range map[string]string{
 			"token rm": "deleted " + c.done, "join-token rm": "deleted " + c.done, "user rm": "deleted " + c.done, "session rm": "ended 2 sessions",

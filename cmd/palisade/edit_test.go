@@ -15,6 +15,8 @@ import (
 	"github.com/alecthomas/kong"
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
+	"github.com/palisade/palisade/cmd/palisade/internal/clitest"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -27,10 +29,10 @@ func TestEveryReplacingCommandHasAnEdit(t *testing.T) {
 		"it sets one value":                        "node set, host set, network set",
 		"list patch changes a part of the content": "list put",
 	}, func(n *kong.Node) bool {
-		return (n.Name == "set" || n.Name == "put" || replaces.MatchString(n.Help)) && editOf(n) == nil
+		return (n.Name == "set" || n.Name == "put" || replaces.MatchString(n.Help)) && cli.EditOf(n) == nil
 	})
 	checkRule(t, "give it the struct of its set, and a line in editCases", nil, func(n *kong.Node) bool {
-		e := editOf(n)
+		e := cli.EditOf(n)
 		return e != nil && (e.Target.Type() != n.Target.Type() ||
 			!slices.ContainsFunc(editCases, func(c editCase) bool { return strings.HasPrefix(c.edit, commandName(e)) }))
 	})
@@ -95,7 +97,7 @@ func newEmptyEditFleet(t *testing.T) *editFleet {
 	f := &editFleet{writeWalk: newWriteWalk(t), beforePut: make(chan func(), 1)}
 	f.reply("neutron_check", `{"Sealed":"c2VhbGVk"}`)
 	f.reply(string(shared.AskSourceProgress), `{}`)
-	f.socket = serveSocket(t, func(w http.ResponseWriter, r *http.Request) {
+	f.socket = clitest.ServeSocket(t, func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodPut && len(f.beforePut) > 0 {
 			(<-f.beforePut)()
 		}
@@ -118,10 +120,10 @@ func newEditFleet(t *testing.T) *editFleet {
 			t.Fatal(err)
 		}
 	}
-	f.expect(exitOK, "upgrade finish", "")
+	f.expect(cli.ExitOK, "upgrade finish", "")
 	for _, c := range editCases {
-		f.expect(exitRefused, c.edit+" "+c.change, "not_found")
-		f.expect(exitOK, c.set, "")
+		f.expect(cli.ExitRefused, c.edit+" "+c.change, "not_found")
+		f.expect(cli.ExitOK, c.set, "")
 	}
 	return f
 }
@@ -152,43 +154,43 @@ func TestEditChangesOnlyWhatIsNamed(t *testing.T) {
 	f := newEditFleet(t)
 	before := f.stored()
 	for _, c := range editCases {
-		if _, notes := f.expect(exitOK, c.edit+" "+c.change, c.printed); strings.Count(notes, "\n  ") != 1 {
+		if _, notes := f.expect(cli.ExitOK, c.edit+" "+c.change, c.printed); strings.Count(notes, "\n  ") != 1 {
 			t.Errorf("palisade %s %s changes more:\n%s", c.edit, c.change, notes)
 		}
-		f.beforePut <- func() { f.expect(exitOK, c.edit+" "+c.undo, "") }
-		f.expect(exitRefused, c.edit+" "+c.change, "somebody else changed")
+		f.beforePut <- func() { f.expect(cli.ExitOK, c.edit+" "+c.undo, "") }
+		f.expect(cli.ExitRefused, c.edit+" "+c.change, "somebody else changed")
 	}
 	if after := f.stored(); !slices.Equal(before, after) {
 		t.Errorf("after the changes were undone:\n%v\nwant\n%v", after, before)
 	}
 
-	f.expect(exitOK, "notify recipients edit ann --secret-file secret", "secret: replaced")
-	f.expect(exitOK, "neutron edit clouds.yaml", "Neutron:\n  credential: replaced")
-	f.expect(exitOK, "policy edit p --lasts 2h --dry-run", "nothing was changed")
-	f.expect(exitOK, "policy edit p --lasts 1h", "already had these values")
+	f.expect(cli.ExitOK, "notify recipients edit ann --secret-file secret", "secret: replaced")
+	f.expect(cli.ExitOK, "neutron edit clouds.yaml", "Neutron:\n  credential: replaced")
+	f.expect(cli.ExitOK, "policy edit p --lasts 2h --dry-run", "nothing was changed")
+	f.expect(cli.ExitOK, "policy edit p --lasts 1h", "already had these values")
 	for _, line := range []string{
 		"policy edit p", "policy edit p --reset dry-run", "policy edit p --vm web --reset vm", "policy edit p --vm=",
 		"notify rules edit r --reset events", "notify recipients edit ann --reset secret",
 	} {
-		f.expect(exitUsage, line, "")
+		f.expect(cli.ExitUsage, line, "")
 	}
 
-	f.beforePut <- func() { f.expect(exitOK, "quota extend web 1GB", "") } // changes the revision, but not the terms
-	f.expect(exitOK, "quota edit web --day 16", "day: 15 -> 16")
-	f.beforePut <- func() { f.expect(exitOK, "notify rules rm r", "") }
-	f.expect(exitRefused, "notify rules edit r --days sun", "")
+	f.beforePut <- func() { f.expect(cli.ExitOK, "quota extend web 1GB", "") } // changes the revision, but not the terms
+	f.expect(cli.ExitOK, "quota edit web --day 16", "day: 15 -> 16")
+	f.beforePut <- func() { f.expect(cli.ExitOK, "notify rules rm r", "") }
+	f.expect(cli.ExitRefused, "notify rules edit r --days sun", "")
 
-	f.beforePut <- func() { f.expect(exitOK, "policy edit p --lasts 3h", "") }
-	if out, _ := f.expect(exitOK, "policy set p --step drop", "vm: vm-1 -> (not set)"); out != "policy p is set\n" {
+	f.beforePut <- func() { f.expect(cli.ExitOK, "policy edit p --lasts 3h", "") }
+	if out, _ := f.expect(cli.ExitOK, "policy set p --step drop", "vm: vm-1 -> (not set)"); out != "policy p is set\n" {
 		t.Errorf("a script reads %q", out)
 	}
-	if _, notes := f.expect(exitOK, "policy set p --step reject -o json", ""); notes != "" {
+	if _, notes := f.expect(cli.ExitOK, "policy set p --step reject -o json", ""); notes != "" {
 		t.Errorf("beside JSON, set prints %q", notes)
 	}
 
 	f.Apply(fsm.PutObject{Kind: shared.Policies.Name(), ID: "old", Data: `{"mode":"act","steps":[{"kind":"drop"}],"generation":1}`})
-	f.expect(exitOther, "policy edit old --lasts 2h", "would also act on newer kinds")
-	f.expect(exitOK, "policy edit old --lasts 2h --reset on", "-> 2h")
+	f.expect(cli.ExitOther, "policy edit old --lasts 2h", "would also act on newer kinds")
+	f.expect(cli.ExitOK, "policy edit old --lasts 2h --reset on", "-> 2h")
 }
 
 // onTerminal runs a command on a pseudo-terminal on which the user types an answer.
@@ -223,7 +225,7 @@ func (f *editFleet) onTerminal(line, answer string) (code int, screen string) {
 func TestSetAsksOnATerminalBeforeItWidens(t *testing.T) {
 	f := newEditFleet(t)
 	for _, c := range editCases {
-		if code, screen := f.onTerminal(c.set, "n"); code != exitOK {
+		if code, screen := f.onTerminal(c.set, "n"); code != cli.ExitOK {
 			t.Errorf("palisade %s changes nothing, but: %s", c.set, screen)
 		}
 	}
@@ -235,29 +237,29 @@ func TestSetAsksOnATerminalBeforeItWidens(t *testing.T) {
 		"quota set web 2TB":                              "day: 15 -> 1",
 		"notify rules set r --events block_set --to ann": "owners: acme -> (not set)",
 	} {
-		if code, screen := f.onTerminal(line, ""); code != exitOther || !strings.Contains(screen, want) || f.View().Index() != index {
+		if code, screen := f.onTerminal(line, ""); code != cli.ExitOther || !strings.Contains(screen, want) || f.View().Index() != index {
 			t.Errorf("palisade %s: exit code %d, want no write, and %q in:\n%s", line, code, want, screen)
 		}
 	}
 	for _, c := range [][2]string{{policy + " --mode propose --max-vms 1", "n"}, {policy, "y"}, {"policy set p --step drop --yes", "n"}} {
 		code, screen := f.onTerminal(c[0], c[1])
-		if code != exitOK || !strings.Contains(screen, "changed policy p") || strings.Contains(screen, "[y/N]") != (c[1] == "y") {
+		if code != cli.ExitOK || !strings.Contains(screen, "changed policy p") || strings.Contains(screen, "[y/N]") != (c[1] == "y") {
 			t.Errorf("palisade %s: exit code %d:\n%s", c[0], code, screen)
 		}
 	}
-	f.beforePut <- func() { f.expect(exitOK, "quota edit web --day 20", "") }
-	if code, screen := f.onTerminal("quota set web 2TB", "y"); code != exitRefused {
+	f.beforePut <- func() { f.expect(cli.ExitOK, "quota edit web --day 20", "") }
+	if code, screen := f.onTerminal("quota set web 2TB", "y"); code != cli.ExitRefused {
 		t.Errorf("a change during the question was overwritten: %s", screen)
 	}
 }
 
 func TestAVMWithoutAQuotaPointsToItsAccount(t *testing.T) {
 	f := newEmptyEditFleet(t)
-	f.expect(exitOK, "upgrade finish", "")
-	f.expect(exitOK, "vm set web --owner acme", "")
-	if _, note := f.expect(exitRefused, "quota extend web 1GB", "has no quota"); strings.Contains(note, "account has one") {
+	f.expect(cli.ExitOK, "upgrade finish", "")
+	f.expect(cli.ExitOK, "vm set web --owner acme", "")
+	if _, note := f.expect(cli.ExitRefused, "quota extend web 1GB", "has no quota"); strings.Contains(note, "account has one") {
 		t.Errorf("without any quota, the error is %q", note)
 	}
-	f.expect(exitOK, "quota set acme 1TB --account", "")
-	f.expect(exitRefused, "quota extend web 1GB", "its account has one")
+	f.expect(cli.ExitOK, "quota set acme 1TB --account", "")
+	f.expect(cli.ExitRefused, "quota extend web 1GB", "its account has one")
 }

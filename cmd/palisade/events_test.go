@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/api"
@@ -69,7 +70,7 @@ func TestEventsUntilInterrupted(t *testing.T) {
 			time.Sleep(time.Millisecond)
 		}
 		cancel()
-		if c := <-code; c != exitOK {
+		if c := <-code; c != cli.ExitOK {
 			t.Errorf("exit code %d: %s", c, errs.String())
 		}
 		lines := strings.Split(strings.TrimSpace(out.String()), "\n")

@@ -207,7 +207,7 @@ func (g *grammar) check(args []string) error {
 	}
 	printedHelp := false
 	g.parser.Exit = func(int) { printedHelp = true }
-	if _, err := g.cli.parse(g.parser, args); !printedHelp {
+	if _, err := g.cli.Parse(g.parser, args); !printedHelp {
 		return err
 	}
 	return nil

@@ -8,6 +8,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/apicmd"
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
 )
 
@@ -26,13 +28,13 @@ func (c *rootCmd) find(ctx context.Context, parser *kong.Kong, args []string, mi
 		return nil, mistake
 	}
 	c.RetryFor = 0
-	api, err := c.quietClient()
+	api, err := c.QuietClient()
 	if err != nil {
 		return nil, mistake
 	}
-	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
+	ctx, cancel := context.WithTimeout(ctx, cli.LookupTimeout)
 	defer cancel()
-	commands := commandsShowing(ctx, api, name)
+	commands := apicmd.CommandsShowing(ctx, api, name)
 	switch len(commands) {
 	case 0:
 		return nil, mistake
@@ -41,7 +43,7 @@ func (c *rootCmd) find(ctx context.Context, parser *kong.Kong, args []string, mi
 	}
 	var lines []string
 	for _, words := range commands {
-		lines = append(lines, "palisade "+cell(strings.Join(words, " ")))
+		lines = append(lines, "palisade "+cli.Cell(strings.Join(words, " ")))
 	}
-	return nil, usagef("%s can mean several things:\n  %s", cell(name), strings.Join(lines, "\n  "))
+	return nil, cli.Usagef("%s can mean several things:\n  %s", cli.Cell(name), strings.Join(lines, "\n  "))
 }

@@ -11,6 +11,8 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
+	"github.com/palisade/palisade/cmd/palisade/internal/clitest"
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
 	"github.com/palisade/palisade/internal/testutil/promisetest"
 )
@@ -69,7 +71,7 @@ func TestGrammarNamesStandForIDs(t *testing.T) {
 		"a block on all VMs has no name":     "block except",
 	}, func(n *kong.Node) bool {
 		return slices.ContainsFunc(n.Positional, func(arg *kong.Positional) bool {
-			return (arg.Name == "vm" || arg.Name == "block" || takesID.MatchString(arg.Help)) && namesHelp(arg.Tag.Get("names")) == ""
+			return (arg.Name == "vm" || arg.Name == "block" || takesID.MatchString(arg.Help)) && cli.NamesHelp(arg.Tag.Get("names")) == ""
 		})
 	})
 }
@@ -91,7 +93,7 @@ func TestGrammarOneFileIsPositional(t *testing.T) {
 func TestGrammarHasTheWordsOfThePage(t *testing.T) {
 	for old, word := range map[string]string{"owner": "account", "until": "ends"} {
 		checkRule(t, "--"+word+" must mean --"+old, nil, func(n *kong.Node) bool {
-			return flagNamed(n, old) != nil && flagNamed(n, word) != flagNamed(n, old)
+			return cli.FlagNamed(n, old) != nil && cli.FlagNamed(n, word) != cli.FlagNamed(n, old)
 		})
 	}
 }
@@ -99,9 +101,9 @@ func TestGrammarHasTheWordsOfThePage(t *testing.T) {
 // TestGrammarOfLists runs every list against an API whose answers are empty.
 func TestGrammarOfLists(t *testing.T) {
 	checkRule(t, `give it the tag "list"`, nil, func(n *kong.Node) bool {
-		return (n.Name == "ls" || strings.HasPrefix(n.Help, "List ") || flagNamed(n, "csv") != nil) && !n.Tag.Has("list")
+		return (n.Name == "ls" || strings.HasPrefix(n.Help, "List ") || cli.FlagNamed(n, "csv") != nil) && !n.Tag.Has("list")
 	})
-	socket := serveSocket(t, func(w http.ResponseWriter, r *http.Request) {
+	socket := clitest.ServeSocket(t, func(w http.ResponseWriter, r *http.Request) {
 		body := "{}"
 		if strings.HasSuffix(r.URL.Path, ".csv") {
 			body = "vm,period_start\n"
@@ -115,7 +117,7 @@ func TestGrammarOfLists(t *testing.T) {
 			args = append(args, "b1")
 		}
 		var stdout, stderr strings.Builder
-		if run(t.Context(), append(args, "--socket", socket), &stdout, &stderr) != exitOK {
+		if run(t.Context(), append(args, "--socket", socket), &stdout, &stderr) != cli.ExitOK {
 			t.Errorf("palisade %q: %s", args, stderr.String())
 		}
 		return stdout.String()
@@ -138,7 +140,7 @@ func TestGrammarOfLists(t *testing.T) {
 		for i, name := range records[0] {
 			columns = append(columns, fmt.Sprintf("palisade %s: column %02d is %s", commandName(n), i+1, name))
 		}
-		if flagNamed(n, "since") != nil {
+		if cli.FlagNamed(n, "since") != nil {
 			output(n, "--since 2d") // fails if the items lack a time that the tag names
 			return false
 		}

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
 )
 
@@ -25,8 +26,8 @@ func TestHelpTextsBelongToCommands(t *testing.T) {
 
 func TestVersionIsAlsoAFlag(t *testing.T) {
 	var command, flag bytes.Buffer
-	if run(t.Context(), []string{"version"}, &command, io.Discard) != exitOK ||
-		run(t.Context(), []string{"--version"}, &flag, io.Discard) != exitOK {
+	if run(t.Context(), []string{"version"}, &command, io.Discard) != cli.ExitOK ||
+		run(t.Context(), []string{"--version"}, &flag, io.Discard) != cli.ExitOK {
 		t.Fatal("palisade version or palisade --version fails")
 	}
 	if flag.String() != command.String() || !strings.HasPrefix(flag.String(), "palisade ") {

@@ -4,6 +4,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
@@ -11,8 +12,8 @@ import (
 func TestATerminalShowsTheNameOfAKindAndAPipeKeepsItsText(t *testing.T) {
 	f := newEmptyEditFleet(t)
 	const id = "20260101-000000-00000001"
-	f.expect(exitOK, "upgrade finish", "")
-	f.expect(exitOK, "incident thresholds --vm web flood_in=7", "")
+	f.expect(cli.ExitOK, "upgrade finish", "")
+	f.expect(cli.ExitOK, "incident thresholds --vm web flood_in=7", "")
 	f.Apply(fsm.PutObject{Kind: shared.Incidents.Name(), ID: id, Data: `{"vm":"vm-1","kind":"flood_in","began":"2026-01-01T00:00:00Z"}`})
 	f.Apply(fsm.PutObject{Kind: shared.Responses.Name(), ID: id, Data: `{"vm":"vm-1","kind":"flood_in","policy":"p","state":"proposed"}`})
 	for _, name := range []string{"mass mailing", "a newer kind"} {
@@ -34,7 +35,7 @@ func TestATerminalShowsTheNameOfAKindAndAPipeKeepsItsText(t *testing.T) {
 		if _, screen := f.onTerminal(c.line, ""); !regexp.MustCompile(c.terminal).MatchString(screen) {
 			t.Errorf("palisade %s: want %q on the terminal:\n%s", c.line, c.terminal, screen)
 		}
-		if out, _ := f.expect(exitOK, c.line, ""); !regexp.MustCompile(c.piped).MatchString(out) {
+		if out, _ := f.expect(cli.ExitOK, c.line, ""); !regexp.MustCompile(c.piped).MatchString(out) {
 			t.Errorf("palisade %s: want %q in the pipe:\n%s", c.line, c.piped, out)
 		}
 	}

@@ -14,7 +14,12 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/apicmd"
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
+	"github.com/palisade/palisade/cmd/palisade/internal/demo"
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
+	"github.com/palisade/palisade/cmd/palisade/internal/machine"
+	"github.com/palisade/palisade/cmd/palisade/internal/merge"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/console"
 )
@@ -35,47 +40,47 @@ func (c *VersionCmd) Run(_ context.Context, t console.Terminal) error {
 
 // rootCmd is the grammar of the command line.
 type rootCmd struct {
-	Globals
+	cli.Globals
 
-	Agent     AgentCmd     `cmd:"" help:"Run the agent of this node. For its logs: journalctl -u palisade."`
-	Boot      BootCmd      `cmd:"" help:"Load this node's saved blocks, lists and other restrictions, before the network starts."`
-	Block     BlockCmd     `cmd:"" help:"Block VMs, addresses, accounts and lists, now or later; list and lift blocks."`
-	Unblock   UnblockCmd   `cmd:"" several:"" help:"Unblock (unsuspend, unban) a VM, an address or an account: now, at a time, or for a while."`
-	Schedule  ScheduleCmd  `cmd:"" list:"at" help:"List the blocks that will start or end automatically, soonest first."`
-	VM        VMCmd        `cmd:"" name:"vm" help:"Show and declare VMs."`
-	Account   AccountCmd   `cmd:"" help:"Show and set customers' accounts, their own pages, and the tokens for their apps."`
-	List      ListCmd      `cmd:"" help:"Show, put and change lists of prefixes."`
-	Protected ProtectedCmd `cmd:"" help:"Show and set protected prefixes and VMs, which can never be blocked."`
-	Settings  SettingsCmd  `cmd:"" help:"Show and set the fleet's settings."`
-	Config    ConfigCmd    `cmd:"" help:"Keep the fleet's configuration in one file: export, compare and apply it."`
-	Token     TokenCmd     `cmd:"" help:"Show, create and delete API tokens."`
-	User      UserCmd      `cmd:"" help:"Show, create, change and delete the users that log in with a password."`
-	Session   SessionCmd   `cmd:"" help:"Show and end logins."`
-	Node      NodeCmd      `cmd:"" help:"Show the nodes of the fleet."`
-	Explain   ExplainCmd   `cmd:"" help:"Say what happens to a packet and why, or which blocks apply to a VM."`
-	Audit     AuditCmd     `cmd:"" help:"Show, export and verify the audit log, which records every change."`
-	Events    EventsCmd    `cmd:"" help:"Follow all changes as they happen."`
-	Status    StatusCmd    `cmd:"" help:"Show the status of this node, and of the fleet as it sees it."`
-	Debug     DebugCmd     `cmd:"" help:"Find out what is wrong with a node."`
+	Agent     machine.AgentCmd    `cmd:"" help:"Run the agent of this node. For its logs: journalctl -u palisade."`
+	Boot      machine.BootCmd     `cmd:"" help:"Load this node's saved blocks, lists and other restrictions, before the network starts."`
+	Block     apicmd.BlockCmd     `cmd:"" help:"Block VMs, addresses, accounts and lists, now or later; list and lift blocks."`
+	Unblock   apicmd.UnblockCmd   `cmd:"" several:"" help:"Unblock (unsuspend, unban) a VM, an address or an account: now, at a time, or for a while."`
+	Schedule  apicmd.ScheduleCmd  `cmd:"" list:"at" help:"List the blocks that will start or end automatically, soonest first."`
+	VM        apicmd.VMCmd        `cmd:"" name:"vm" help:"Show and declare VMs."`
+	Account   apicmd.AccountCmd   `cmd:"" help:"Show and set customers' accounts, their own pages, and the tokens for their apps."`
+	List      apicmd.ListCmd      `cmd:"" help:"Show, put and change lists of prefixes."`
+	Protected apicmd.ProtectedCmd `cmd:"" help:"Show and set protected prefixes and VMs, which can never be blocked."`
+	Settings  apicmd.SettingsCmd  `cmd:"" help:"Show and set the fleet's settings."`
+	Config    apicmd.ConfigCmd    `cmd:"" help:"Keep the fleet's configuration in one file: export, compare and apply it."`
+	Token     apicmd.TokenCmd     `cmd:"" help:"Show, create and delete API tokens."`
+	User      apicmd.UserCmd      `cmd:"" help:"Show, create, change and delete the users that log in with a password."`
+	Session   apicmd.SessionCmd   `cmd:"" help:"Show and end logins."`
+	Node      NodeCmd             `cmd:"" help:"Show the nodes of the fleet."`
+	Explain   apicmd.ExplainCmd   `cmd:"" help:"Say what happens to a packet and why, or which blocks apply to a VM."`
+	Audit     apicmd.AuditCmd     `cmd:"" help:"Show, export and verify the audit log, which records every change."`
+	Events    apicmd.EventsCmd    `cmd:"" help:"Follow all changes as they happen."`
+	Status    apicmd.StatusCmd    `cmd:"" help:"Show the status of this node, and of the fleet as it sees it."`
+	Debug     apicmd.DebugCmd     `cmd:"" help:"Find out what is wrong with a node."`
 
-	Exemption ExemptionCmd `cmd:"" help:"Let a VM, an account or an address through, despite the blocks for one cause."`
+	Exemption apicmd.ExemptionCmd `cmd:"" help:"Let a VM, an account or an address through, despite the blocks for one cause."`
 
-	Init      InitCmd       `cmd:"" help:"Form a new fleet, with this node as its first."`
-	Join      JoinCmd       `cmd:"" help:"Join this node to a fleet."`
-	Check     CheckCmd      `cmd:"" help:"Check this machine: addresses, ports, kernel, hypervisor, clock, firewalls."`
-	Uninstall UninstallCmd  `cmd:"" help:"Leave the fleet and remove Palisade from this node, after saying what will be unblocked."`
-	Merge     MergeCommands `cmd:"" help:"Carry the customers of a fleet over to another one."`
-	JoinToken JoinTokenCmd  `cmd:"" help:"Show, create and delete tokens that admit nodes."`
-	Keys      KeysCmd       `cmd:"" help:"Show and rotate the fleet's keys: all of them, the certificate authority, or the gossip key."`
+	Init      machine.InitCmd      `cmd:"" help:"Form a new fleet, with this node as its first."`
+	Join      machine.JoinCmd      `cmd:"" help:"Join this node to a fleet."`
+	Check     machine.CheckCmd     `cmd:"" help:"Check this machine: addresses, ports, kernel, hypervisor, clock, firewalls."`
+	Uninstall machine.UninstallCmd `cmd:"" help:"Leave the fleet and remove Palisade from this node, after saying what will be unblocked."`
+	Merge     merge.Commands       `cmd:"" help:"Carry the customers of a fleet over to another one."`
+	JoinToken apicmd.JoinTokenCmd  `cmd:"" help:"Show, create and delete tokens that admit nodes."`
+	Keys      apicmd.KeysCmd       `cmd:"" help:"Show and rotate the fleet's keys: all of them, the certificate authority, or the gossip key."`
 
-	Backup  BackupCmd  `cmd:"" help:"Make, schedule and check backups."`
-	Restore RestoreCmd `cmd:"" help:"Restore a fleet from a backup, on this node."`
-	Recover RecoverCmd `cmd:"" help:"Restart the fleet from this node alone, after the quorum was permanently lost."`
-	Settle  SettleCmd  `cmd:"" help:"After a recovery: allow nodes to remove blocks and other restrictions that only they still have."`
+	Backup  apicmd.BackupCmd   `cmd:"" help:"Make, schedule and check backups."`
+	Restore machine.RestoreCmd `cmd:"" help:"Restore a fleet from a backup, on this node."`
+	Recover machine.RecoverCmd `cmd:"" help:"Restart the fleet from this node alone, after the quorum was permanently lost."`
+	Settle  apicmd.SettleCmd   `cmd:"" help:"After a recovery: allow nodes to remove blocks and other restrictions that only they still have."`
 
-	Hook HookCmd `cmd:"" help:"Commands that other programs of this node call."`
+	Hook machine.HookCmd `cmd:"" help:"Commands that other programs of this node call."`
 
-	Demo DemoCommands `cmd:"" help:"A fleet on this one machine: nodes, agents and VMs."`
+	Demo demo.Commands `cmd:"" help:"A fleet on this one machine: nodes, agents and VMs."`
 
 	kong.Plugins // commands that features add
 
@@ -100,7 +105,7 @@ func mainCode() int {
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGINT, syscall.SIGTERM)
 	defer stop()
 	context.AfterFunc(ctx, stop) // a second signal ends the process at once
-	if code, done := hookFirst(ctx, os.Args[1:], os.Stdin, os.Stderr); done {
+	if code, done := machine.HookFirst(ctx, os.Args[1:], os.Stdin, os.Stderr); done {
 		return code
 	}
 	return run(ctx, os.Args[1:], os.Stdout, os.Stderr)
@@ -125,38 +130,38 @@ func run(ctx context.Context, args []string, stdout, stderr io.Writer) (code int
 	parser, err := parserFor(&c, args, stdout, stderr)
 	if err != nil {
 		fmt.Fprintln(stderr, "palisade:", err)
-		return exitOther
+		return cli.ExitOther
 	}
-	if err := checkEncoding(args); err != nil {
-		return c.fail(stderr, err)
+	if err := cli.CheckEncoding(args); err != nil {
+		return c.Fail(stderr, err)
 	}
 	if len(args) == 0 {
 		help.Overview(stdout)
-		return exitUsage
+		return cli.ExitUsage
 	}
 	if slices.Equal(args, []string{"help", "--all"}) || slices.Equal(args, []string{"--help", "--all"}) {
 		help.All(stdout, parser.Model.Node)
-		return exitOK
+		return cli.ExitOK
 	}
-	kctx, err := c.parse(parser, args)
+	kctx, err := c.Parse(parser, args)
 	if err != nil {
 		if args, err = c.find(ctx, parser, args, err); err != nil {
-			return c.fail(stderr, err)
+			return c.Fail(stderr, err)
 		}
 		return run(ctx, args, stdout, stderr)
 	}
-	if err := c.runCommand(ctx, kctx, resolveArguments); err != nil {
-		return c.fail(stderr, withExitCode(err))
+	if err := c.RunCommand(ctx, kctx, apicmd.ResolveArguments); err != nil {
+		return c.Fail(stderr, machine.WithExitCode(err))
 	}
-	return exitOK
+	return cli.ExitOK
 }
 
 func newParser(c *rootCmd, stdout, stderr io.Writer, options ...kong.Option) (*kong.Kong, error) {
 	if err := c.addCommands(features()); err != nil {
 		return nil, err
 	}
-	c.Build = Build{Version: buildVersion(), Features: features}
-	return kong.New(c, slices.Concat(options, c.parserOptions(), []kong.Option{
+	c.Build = cli.Build{Version: buildVersion(), Features: features}
+	return kong.New(c, slices.Concat(options, c.ParserOptions(), []kong.Option{
 		kong.Name("palisade"),
 		kong.Description(description),
 		kong.Vars{"kinds": wire.Kinds, "version": versionText(c.Build.Version)},

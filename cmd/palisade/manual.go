@@ -6,13 +6,14 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/cmd/palisade/internal/help"
 )
 
 // ManCmd prints the manual page, made from the same grammar that parses the command line.
 type ManCmd struct{}
 
-func (c *ManCmd) Run(g *Globals, parser *kong.Kong) error {
+func (c *ManCmd) Run(g *cli.Globals, parser *kong.Kong) error {
 	var page strings.Builder
 	help.ManPage(&page, parser.Model.Node, description, buildVersion())
 	_, err := io.WriteString(g.Stdout, page.String())
@@ -24,7 +25,7 @@ type CompletionCmd struct {
 	Shell string `arg:"" enum:"bash,zsh,fish" help:"bash, zsh or fish. For bash: source <(palisade completion bash)"`
 }
 
-func (c *CompletionCmd) Run(g *Globals, parser *kong.Kong) error {
+func (c *CompletionCmd) Run(g *cli.Globals, parser *kong.Kong) error {
 	_, err := io.WriteString(g.Stdout, help.CompletionScript(parser.Model.Node, c.Shell))
 	return err
 }

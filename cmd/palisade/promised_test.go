@@ -11,6 +11,7 @@ import (
 	"github.com/alecthomas/kong"
 
 	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/internal/testutil/promisetest"
 )
 
@@ -33,7 +34,7 @@ func usages(path string, n *kong.Node) []string {
 	}
 	for i, arg := range n.Positional {
 		lines = append(lines, valueLines(path+strings.Repeat(" ARG", i+1), arg)...)
-		if arg == repeatedArgument(n) {
+		if arg == cli.RepeatedArgument(n) {
 			lines = append(lines, path+strings.Repeat(" ARG", i+1)+" repeated")
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
@@ -31,7 +32,7 @@ func TestRefusalsNameTheFlag(t *testing.T) {
 		return code, stderr.String()
 	}
 	for _, line := range []string{"list put feed " + file, "protected add 203.0.113.7", "notify recipients set ann --email ann@mail.example"} {
-		if code, message := palisade(strings.Fields(line)...); code != exitOK {
+		if code, message := palisade(strings.Fields(line)...); code != cli.ExitOK {
 			t.Fatalf("palisade %s: exit code %d, %s", line, code, message)
 		}
 	}
@@ -63,7 +64,7 @@ func TestRefusalsNameTheFlag(t *testing.T) {
 			}
 			for _, value := range []string{strings.Repeat("x", 5000), "0", "1", "400d", "2000-01-01 08:00"} {
 				code, message := palisade(append(strings.Fields(line), "--"+flag.Name+"="+value)...)
-				if code == exitOK {
+				if code == cli.ExitOK {
 					continue
 				}
 				if !strings.Contains(message, "--"+flag.Name) || strings.Contains(message, "body.") || strings.Contains(message, "header.") {

@@ -6,6 +6,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -16,28 +17,29 @@ func TestSetKeepsAConcurrentChange(t *testing.T) {
 			{"settings set ", "settings show", "--max-vms 7", "--max-vms 4711", "--redirect-title Closed"},
 		} {
 			f := newEmptyEditFleet(t)
-			f.expect(exitOK, "upgrade finish", "")
-			f.expect(exitOK, c.set+c.before, "")
-			f.beforePut <- func() { f.expect(exitOK, c.set+c.theirs, "") }
-			f.expect(exitOK, c.set+c.mine+key, "")
-			shown, _ := f.expect(exitOK, c.show+" -o json", "")
+			f.expect(cli.ExitOK, "upgrade finish", "")
+			f.expect(cli.ExitOK, c.set+c.before, "")
+			f.beforePut <- func() { f.expect(cli.ExitOK, c.set+c.theirs, "") }
+			f.expect(cli.ExitOK, c.set+c.mine+key, "")
+			shown, _ := f.expect(cli.ExitOK, c.show+" -o json", "")
 			for _, option := range []string{c.mine, c.theirs} {
 				if value := strings.TrimSuffix(strings.Fields(option)[1], "Z"); !strings.Contains(shown, value) {
 					t.Errorf("%s%s is lost: %s", c.set, option, shown)
 				}
 			}
-			f.expect(exitOK, c.set+c.mine+key, "") // as after a lost response
+			f.expect(cli.ExitOK, c.set+c.mine+key, "") // as after a lost response
 		}
 	}
 }
 
 func TestAccountSetKeepsAConcurrentProtection(t *testing.T) {
 	f := newEmptyEditFleet(t)
-	f.expect(exitOK, "account set acme --note old", "")
+	f.expect(cli.ExitOK, "account set acme --note old", "")
 	until := time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)
 	f.beforePut <- func() { f.Apply(fsm.PutAccount{ID: "acme", Note: "old", DoNotBlockUntil: until}) }
-	f.expect(exitOK, "account set acme --note newer", "")
-	if shown, _ := f.expect(exitOK, "account show acme -o json", ""); !strings.Contains(shown, "newer") || !strings.Contains(shown, "2099") {
+	f.expect(cli.ExitOK, "account set acme --note newer", "")
+	if shown, _ := f.expect(cli.ExitOK, "account show acme -o json", ""); !strings.Contains(shown, "newer") ||
+		!strings.Contains(shown, "2099") {
 		t.Errorf("a change is lost: %s", shown)
 	}
 }
@@ -48,11 +50,11 @@ func TestSetGivesUpIfTheObjectKeepsChanging(t *testing.T) {
 	changes := 0
 	interfere = func() {
 		changes++
-		f.expect(exitOK, fmt.Sprint("vm set vm-1 --name web", changes), "")
+		f.expect(cli.ExitOK, fmt.Sprint("vm set vm-1 --name web", changes), "")
 		f.beforePut <- interfere
 	}
 	f.beforePut <- interfere
-	f.expect(exitRefused, "vm set vm-1 --address 198.51.100.99", "revision_mismatch")
+	f.expect(cli.ExitRefused, "vm set vm-1 --address 198.51.100.99", "revision_mismatch")
 }
 
 func TestSetDoesNotRetryOnAnotherCustomersVM(t *testing.T) {
@@ -62,14 +64,14 @@ func TestSetDoesNotRetryOnAnotherCustomersVM(t *testing.T) {
 		{"", "", "vm set vm-1 --name old; vm set vm-2 --name web"},
 	} {
 		f := newEmptyEditFleet(t)
-		f.expect(exitOK, "vm set web --owner="+c.owner, "")
+		f.expect(cli.ExitOK, "vm set web --owner="+c.owner, "")
 		f.beforePut <- func() {
 			for command := range strings.SplitSeq(c.meanwhile, ";") {
-				f.expect(exitOK, command, "")
+				f.expect(cli.ExitOK, command, "")
 			}
 		}
-		f.expect(exitRefused, "vm set web --address 198.51.100.99 "+c.options, "nothing was changed")
-		if vms, _ := f.expect(exitOK, "vm ls -o json", ""); strings.Contains(vms, "198.51.100.99") {
+		f.expect(cli.ExitRefused, "vm set web --address 198.51.100.99 "+c.options, "nothing was changed")
+		if vms, _ := f.expect(cli.ExitOK, "vm ls -o json", ""); strings.Contains(vms, "198.51.100.99") {
 			t.Errorf("after %s, a VM has the address: %s", c.meanwhile, vms)
 		}
 	}

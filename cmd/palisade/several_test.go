@@ -8,10 +8,13 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
+	"github.com/palisade/palisade/cmd/palisade/internal/clitest"
 )
 
 func TestSeveralTargetsAreAccountedFor(t *testing.T) {
-	socket := serveSocket(t, func(w http.ResponseWriter, r *http.Request) {
+	socket := clitest.ServeSocket(t, func(w http.ResponseWriter, r *http.Request) {
 		if status := map[string]int{"gone": 404, "late": 503, "lost": 504}[path.Base(r.URL.Path)]; status != 0 {
 			w.Header().Set("Content-Type", "application/problem+json")
 			w.WriteHeader(status)
@@ -22,9 +25,9 @@ func TestSeveralTargetsAreAccountedFor(t *testing.T) {
 		names, summary string
 		code           int
 	}{
-		{"a gone b", "done: a b\nfailed: gone", exitRefused},
-		{"a late b c", "done: a\nfailed: late\nnot tried: b c", exitUnavailable},
-		{"gone lost b", "failed: gone\noutcome unknown: lost\nnot tried: b", exitUnknown},
+		{"a gone b", "done: a b\nfailed: gone", cli.ExitRefused},
+		{"a late b c", "done: a\nfailed: late\nnot tried: b c", cli.ExitUnavailable},
+		{"gone lost b", "failed: gone\noutcome unknown: lost\nnot tried: b", cli.ExitUnknown},
 	} {
 		for _, form := range []string{"text", "json"} {
 			var stdout, stderr strings.Builder
@@ -44,7 +47,7 @@ func TestSeveralTargetsAreAccountedFor(t *testing.T) {
 
 func TestSinceKeepsIncidentsThatLasted(t *testing.T) {
 	ago := func(days int) string { return time.Now().AddDate(0, 0, -days).Format(time.RFC3339) }
-	socket := serveSocket(t, func(w http.ResponseWriter, _ *http.Request) {
+	socket := clitest.ServeSocket(t, func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprintf(w, `{"items":[{"id":"i-open","began":%q},{"id":"i-old","began":%[1]q,"ended":%q},{"id":"i-new","began":%[1]q,"ended":%[3]q}]}`,
 			ago(9), ago(8), ago(1))
 	})

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent"
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/util/configtype"
 )
@@ -157,7 +158,7 @@ func line(t *testing.T, reason, network, span string) []byte {
 func command(t *testing.T, args ...string) string {
 	t.Helper()
 	var out, failed bytes.Buffer
-	if run(t.Context(), args, &out, &failed) == exitOK {
+	if run(t.Context(), args, &out, &failed) == cli.ExitOK {
 		return ""
 	}
 	return out.String() + failed.String()

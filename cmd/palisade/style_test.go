@@ -7,6 +7,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/httpapi/client"
 )
 
@@ -23,12 +24,12 @@ func TestCommandsTakeATerminal(t *testing.T) {
 			"list put, list source, list edit, merge import, user add, user passwd, vm set",
 		"it can write a raw stream":   "audit export, backup make, block add, events, list show, man, completion",
 		"it sets up a special client": "status",
-	}, takes[*Globals])
+	}, takes[*cli.Globals])
 }
 
 // Terminal.Get applies --since by itself, but client.Client does not know the flag.
 func TestTypedListsTakeSince(t *testing.T) {
 	checkRule(t, "let Run take a listing, and filter with recent", nil, func(n *kong.Node) bool {
-		return n.Tag.Get("list") != "" && takes[*client.Client](n) && !takes[listing](n)
+		return n.Tag.Get("list") != "" && takes[*client.Client](n) && !takes[cli.Listing](n)
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 )
@@ -22,9 +23,9 @@ func newPolicyFleet(t *testing.T) *editFleet {
 
 func TestAChangeOfOwnerSaysWhatItEnds(t *testing.T) {
 	f := newPolicyFleet(t)
-	f.expect(exitOK, "vm set web --owner 42 --same-customer", "")
-	f.expect(exitOK, "exemption add web --port tcp/25", "")
-	f.expect(exitUsage, "vm set web --same-customer", "give --owner")
+	f.expect(cli.ExitOK, "vm set web --owner 42 --same-customer", "")
+	f.expect(cli.ExitOK, "exemption add web --port tcp/25", "")
+	f.expect(cli.ExitUsage, "vm set web --same-customer", "give --owner")
 	for _, c := range []struct {
 		flags, answer, owner string
 		exempt               bool
@@ -41,12 +42,12 @@ func TestAChangeOfOwnerSaysWhatItEnds(t *testing.T) {
 func TestAnExemptionNamesItsLastDay(t *testing.T) {
 	f := newPolicyFleet(t)
 	for _, c := range [][2]string{{"friday", "Friday"}, {"2035-01-05", "Thursday, 4 Jan"}} {
-		if out, _ := f.expect(exitOK, "exemption add web --reason unpaid --until "+c[0], ""); !strings.Contains(out, "(last day: "+c[1]) {
+		if out, _ := f.expect(cli.ExitOK, "exemption add web --reason unpaid --until "+c[0], ""); !strings.Contains(out, "(last day: "+c[1]) {
 			t.Errorf("until %s: %s", c[0], out)
 		}
 	}
 	for _, line := range []string{"exemption ls", "exemption ls -o csv"} {
-		if out, _ := f.expect(exitOK, line, ""); !strings.Contains(out, "2035-01-05") || strings.Contains(out, "last day") {
+		if out, _ := f.expect(cli.ExitOK, line, ""); !strings.Contains(out, "2035-01-05") || strings.Contains(out, "last day") {
 			t.Errorf("%s: %s", line, out)
 		}
 	}
@@ -70,7 +71,7 @@ func TestAVMShowsItsService(t *testing.T) {
 	for _, year := range []string{"1998", "1999"} { // the second report changes no service
 		f.mustCall(http.MethodPost, "/v1/billing/services?by=id&complete=true&queried_at="+year+"-06-15T00:00:00Z",
 			[]byte(`{"id":"17","client":"42","vm":"vm-1","state":"suspended"}`))
-		if out, _ := f.expect(exitOK, "vm show web", ""); !strings.Contains(out, "17 of client 42: suspended, reported "+year) {
+		if out, _ := f.expect(cli.ExitOK, "vm show web", ""); !strings.Contains(out, "17 of client 42: suspended, reported "+year) {
 			t.Error(out)
 		}
 	}
@@ -78,8 +79,8 @@ func TestAVMShowsItsService(t *testing.T) {
 
 func TestPutAcceptsWhatGetHasReturned(t *testing.T) {
 	f := newPolicyFleet(t)
-	f.expect(exitOK, "account set 42 --note vip", "")
-	f.expect(exitOK, "settings set --max-vms 9", "")
+	f.expect(cli.ExitOK, "account set 42 --note vip", "")
+	f.expect(cli.ExitOK, "settings set --max-vms 9", "")
 	for _, path := range []string{"/v1/settings", "/v1/accounts/42"} {
 		f.mustCall(http.MethodPut, path, f.mustCall(http.MethodGet, path, nil))
 	}

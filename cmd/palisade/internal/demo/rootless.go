@@ -1,4 +1,4 @@
-// Package demo has the parts of "palisade demo" that test fleets don't need: running without root, and sample data.
+// Package demo has "palisade demo": its commands, running without root, and sample data. deploy/fleet builds the fleet itself.
 package demo
 
 import (

@@ -1,0 +1,184 @@
+package apicmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"strconv"
+	"strings"
+
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
+	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/console"
+)
+
+// ExplainCmd says what happens to a packet, or which blocks apply to a VM.
+type ExplainCmd struct {
+	Target string `arg:"" optional:"" help:"A VM, as with --vm, or an address, as with --dst."`
+	VM     string `help:"Instead of a packet: list the blocks that apply to this VM (id or unique name)."`
+	Src    string `placeholder:"ADDRESS" help:"Source of the packet."`
+	Dst    string `placeholder:"ADDRESS" help:"Destination of the packet."`
+	Proto  string `help:"tcp, udp, icmp, icmpv6, sctp, or a protocol number; tcp if a port is given."`
+	Port   uint16 `help:"Destination port."`
+	Sport  uint16 `help:"Source port."`
+	Node   string `help:"Ask only this node."`
+}
+
+// Run implements the command.
+func (c *ExplainCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
+	switch target := (&Sort{}).target(c.Target); {
+	case c.Target == "":
+	case c.VM != "" || c.Dst != "":
+		return cli.Usagef("give either a target, or --vm or --dst")
+	default:
+		c.VM, c.Dst = target.VM, target.Prefix
+	}
+	switch {
+	case c.VM != "" && (c.Src != "" || c.Dst != ""):
+		return cli.Usagef("give either --vm or a packet (--src, --dst)")
+	case c.VM != "":
+		e, err := api.ExplainVM(ctx, c.VM)
+		return cli.Show(t, e, err, func(e *client.Explanation) error { return printHolds(t, e) })
+	case c.Src == "" && c.Dst == "":
+		return cli.Usagef("give a packet (--src, --dst or both) or --vm")
+	}
+	e, err := api.Explain(ctx, client.Packet{Src: c.Src, Dst: c.Dst, Protocol: c.Proto, Port: c.Port, SrcPort: c.Sport, Node: c.Node})
+	return cli.Show(t, e, err, func(e *client.Explanation) error { return printVerdicts(t, e) })
+}
+
+// printVerdicts prints the verdicts on the connection that was asked about, and then those on the opposite one. The latter go to standard
+// error, because scripts look for a verdict in standard output.
+func printVerdicts(t console.Terminal, e *client.Explanation) error {
+	if len(e.Connections) < 2 {
+		return errors.New("the node's answer lacks the connections")
+	}
+	asked, opposite := e.Connections[0], e.Connections[1]
+	t.Note("connections %s, with their replies:\n", connectionEnds(asked))
+	if err := printNodeVerdicts(t, asked.Nodes, e.Silent); err != nil {
+		return err
+	}
+	t.Note("\nin the opposite direction, %s:\n", connectionEnds(opposite))
+	var note strings.Builder
+	table := cli.NewTableWriter(&note, "NODE", "VERDICT", "WHY")
+	for _, n := range opposite.Nodes {
+		table.Row(n.Node, n.Verdict, n.Why)
+	}
+	for _, s := range e.Silent {
+		table.Row(s.Node, "unknown", s.Why)
+	}
+	err := table.Flush()
+	t.Note("%s", &note)
+	return err
+}
+
+func connectionEnds(c wire.ExplainedConnection) string {
+	return "from " + cli.Cell(cmp.Or(c.Src, "anywhere")) + " to " + cli.Cell(cmp.Or(c.Dst, "anywhere"))
+}
+
+func printNodeVerdicts(t console.Terminal, nodes []wire.NodeExplanation, silent []wire.SilentNode) error {
+	verdicts := cli.NewTable(t, "NODE", "VERDICT", "WHY")
+	blocks := cli.NewTable(t, "NODE", "BLOCK", "KIND", "DIRECTION", "BY", "REASON", "SINCE", "DROPPED")
+	some := false
+	var guards, exemptions protectionReasons
+	for _, n := range nodes {
+		verdicts.Row(n.Node, n.Verdict, n.Why)
+		for _, guard := range n.Guards {
+			target, why, _ := strings.Cut(guard, ": ")
+			if strings.HasPrefix(why, "exemption ") {
+				exemptions.add(target, why)
+			} else {
+				guards.add(target, why)
+			}
+		}
+		for _, h := range n.Holds {
+			some = true
+			blocks.Row(append([]string{n.Node}, heldRow(h)...)...)
+		}
+	}
+	for _, s := range silent {
+		verdicts.Row(s.Node, "unknown", s.Why)
+	}
+	if err := verdicts.Flush(); err != nil {
+		return err
+	}
+	guards.each(func(target, why string) { cli.Printf(t, "protected: %s (%s)\n", cli.Cell(target), why) })
+	exemptions.each(func(address, why string) { cli.Printf(t, "exempt: %s (%s)\n", cli.Cell(address), why) })
+	if !some {
+		return nil
+	}
+	cli.Printf(t, "\n")
+	return blocks.Flush()
+}
+
+func printHolds(t console.Terminal, e *client.Explanation) error {
+	for _, guard := range e.Guards {
+		cli.Printf(t, "protected: %s\n", cli.Cell(strings.TrimRight(guard, ": ")))
+	}
+	if e.GuardedSource != nil {
+		cli.Printf(t, "anti-spoofing%s\n", boundTo(e.GuardedSource))
+	}
+	if e.SynProxy != nil {
+		cli.Printf(t, "SYN proxy: %s\n", proxyText(e.SynProxy))
+	}
+	for _, fact := range factsOf(t, e.Details) {
+		cli.Printf(t, "%s: %s\n", fact.Name, cli.Cell(fact.Text))
+	}
+	if e.NotLifted != "" {
+		cli.Printf(t, "the VM's node may still enforce a block that is over: %s\n", cli.Cell(e.NotLifted))
+	}
+	restricted := printCauses(t, e.Restriction)
+	for i := range e.Exemptions {
+		t.Note("exempt: %s\n", exemptionLine(&e.Exemptions[i]))
+	}
+	if len(e.Holds) == 0 {
+		if !restricted {
+			cli.Printf(t, "no block applies to VM %s\n", cli.Cell(e.VM))
+		}
+		return nil
+	}
+	if e.NotInForce != "" {
+		cli.Printf(t, "NOT in force on the VM's node yet: %s\n", cli.Cell(e.NotInForce))
+	}
+	table := cli.NewTable(t, "BLOCK", "KIND", "DIRECTION", "BY", "REASON", "SINCE", "DROPPED")
+	for _, h := range e.Holds {
+		table.Row(heldRow(h)...)
+	}
+	return table.Flush()
+}
+
+// printCauses prints the state of a VM and what ends its blocks, unless it is simply online. It reports whether any block applies.
+// These lines go to standard error, because scripts read the table of blocks from the second line of standard output.
+func printCauses(t console.Terminal, r *client.Restriction) bool {
+	if r == nil || r.Details == nil {
+		return false
+	}
+	if text := r.Text(); text != "online" {
+		t.Note("the VM: %s\n", cli.Cell(text))
+	}
+	for _, c := range r.Details.Active {
+		switch c.Ends {
+		case "incident":
+			t.Note("policy %s extends %s while incident %s is open\n", cli.Cell(c.Policy), cli.Cell(c.Block), cli.Cell(c.Incident))
+		case "period":
+			t.Note("%s ends with the quota's period, at %s\n", cli.Cell(c.Block), cli.LocalTime(c.EndsAt))
+		case "time":
+			t.Note("%s ends at %s\n", cli.Cell(c.Block), cli.LocalTime(c.EndsAt))
+		}
+	}
+	return len(r.Details.Active) > 0
+}
+
+func heldRow(h client.ExplainedHold) []string {
+	by := h.By
+	switch {
+	case !h.Treats:
+		by += " (has no effect on it)"
+	case h.Started:
+		by += " (started here, without quorum)"
+	}
+	if h.NewOnly {
+		h.Kind += " new-only"
+	}
+	return []string{h.Block, h.Kind, h.Direction, by, h.Reason, cli.LocalTime(h.Since), strconv.FormatUint(h.Counters.Packets, 10)}
+}

@@ -1,0 +1,78 @@
+package apicmd
+
+import (
+	"cmp"
+	"fmt"
+	"strings"
+
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
+	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/internal/util/console"
+)
+
+// stillBlocked names the VMs that other blocks still cut off after b was lifted. If there are none, it says how the target of b stays
+// restricted. It returns "" if the target is not restricted.
+func stillBlocked(b *client.Block) string {
+	var lines []string
+	for _, vm := range b.StillBlocked {
+		var by []string
+		for _, other := range vm.By {
+			by = append(by, fmt.Sprintf("%s (%s)", other.Block, cmp.Or(other.Reason, "no reason")))
+		}
+		if vm.OtherReasons {
+			by = append(by, "reasons that you may not read")
+		}
+		if len(by) > 0 {
+			lines = append(lines, fmt.Sprintf("%s is still blocked, by %s", cmp.Or(vm.Name, vm.VM), strings.Join(by, ", ")))
+		}
+	}
+	if r := b.Restriction; len(lines) == 0 && r != nil && r.Level != "none" {
+		return fmt.Sprintf("%s stays %s", targetText(b), r.Text())
+	}
+	return cli.FirstOf(lines)
+}
+
+func stillHeld(b *client.Block) (held cli.StillHeldError) {
+	for _, vm := range b.StillBlocked {
+		if vm.Why != "" {
+			held = append(held, vm)
+		}
+	}
+	return held
+}
+
+// together returns one block with every VM and node for which the lift of one of the blocks is not complete. Each occurs only once.
+func together(blocks []client.Block) *client.Block {
+	var all client.Block
+	known := map[string]bool{}
+	for i := range blocks {
+		for _, vm := range blocks[i].StillBlocked {
+			if id := "vm " + vm.VM; !known[id] {
+				known[id], all.StillBlocked = true, append(all.StillBlocked, vm)
+			}
+		}
+		for _, node := range blocks[i].Unconfirmed {
+			if id := "node " + node.Node; !known[id] {
+				known[id], all.Unconfirmed = true, append(all.Unconfirmed, node)
+			}
+		}
+	}
+	return &all
+}
+
+// warnStillBlocked names the VMs that are still blocked, or may be, after the lifts in a bulk request. "block lift" gives the same
+// warnings.
+func warnStillBlocked(t console.Terminal, results []client.BulkResult) {
+	var lifted []client.Block
+	for _, r := range results {
+		if lifted = append(lifted, r.Blocks...); r.Block != nil {
+			lifted = append(lifted, *r.Block)
+		}
+	}
+	all := together(lifted)
+	for _, text := range []string{stillBlocked(all), stillHeld(all).Error()} {
+		if text != "" {
+			t.Note("palisade: warning: %s\n", cli.Clean(text))
+		}
+	}
+}

@@ -1,0 +1,70 @@
+package apicmd
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/palisade/palisade/cmd/palisade/internal/cli"
+	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// unblockText says what an unblock does. The text of due follows it.
+func unblockText(b *client.Block) string {
+	switch u := b.Unblock; {
+	case u == nil:
+		return "lifted"
+	case u.Action == "excepted":
+		var freed []string
+		for _, e := range b.Exceptions {
+			if slices.Contains(u.Only, e.Target) {
+				freed = append(freed, exceptionText(e))
+			}
+		}
+		return "stays blocked, except " + strings.Join(freed, ", ")
+	case u.Action == "scheduled" && b.State == "active":
+		return "stays blocked for now"
+	case u.Action == "lifted" && !u.Until.IsZero():
+		return "lifted, since it would have ended before " + cli.LocalTime(u.Until) + "; billing and policies may block again from then on"
+	default:
+		return u.Action
+	}
+}
+
+func exceptionText(e wire.BlockException) string {
+	name := cli.Cell(cmp.Or(e.VMName, e.Target.String()))
+	if e.EndsAt.IsZero() {
+		return name
+	}
+	return name + " until " + cli.LocalTime(e.EndsAt) + lastDay(e.EndsAt)
+}
+
+// consequences returns warnings about a written block whose target will not be free, or not blocked, when the caller expects it.
+func consequences(b *client.Block) (warnings []string) {
+	if others := stillBlocked(b); others != "" {
+		warnings = append(warnings, others)
+	}
+	if b.FreedVMs != nil {
+		warnings = append(warnings, fmt.Sprintf("this frees %s from %s. You or an admin can take it back for 15 minutes: palisade block undo %s",
+			cli.Count(*b.FreedVMs, "VM"), what(b), b.ID))
+	}
+	for _, other := range b.OutlastedBy {
+		end := "which has no end"
+		if !other.EndsAt.IsZero() {
+			end = "until " + cli.LocalTime(other.EndsAt)
+		}
+		warnings = append(warnings, fmt.Sprintf("%s stays blocked by %s (%s), %s. To end that block: palisade unblock %[2]s [--at TIME]",
+			targetText(b), other.Block, other.Reason, end))
+	}
+	if r := b.Reblock; r != nil {
+		text := fmt.Sprintf("the next sync of %s will block %s again if it is still listed", r.Actor, targetText(b))
+		if r.By == "policy" {
+			text = fmt.Sprintf("%s will block %s again in its next incident", r.Actor, targetText(b))
+		}
+		warnings = append(warnings, fmt.Sprintf("%s. To grant a grace period instead: palisade unblock %s --for %s "+
+			"(if it is lifted already, first: palisade block undo %[2]s)", text, b.ID, cmp.Or(r.MaxGrace, "3d")))
+	}
+	return warnings
+}
