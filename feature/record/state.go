@@ -159,9 +159,6 @@ type NodeRecord struct {
 	State
 }
 
-// NodeState is another name of NodeRecord.
-type NodeState = NodeRecord
-
 func show(ctx context.Context, f api.Fleet, in *input) (*feature.Output[Record], error) {
 	nodes, err := f.OnlyNamed(in.Node)
 	if err != nil {

@@ -57,7 +57,7 @@ func TestOnlyTheFloodProvesItsSource(t *testing.T) {
 	_ = strayACK.SetNetworkLayerForChecksum(&layers.IPv4{SrcIP: blindSender.AsSlice(), DstIP: net.IPv4(10, 0, 0, 2)}) // can't fail
 	done := make(chan []netip.Addr)
 	go func() {
-		proven, err := capture.Prove(t.Context(), "tap0", []netip.Addr{talks, forged, customer, blindSender}, 10)
+		proven, err := provenAddresses(t, "tap0", talks, forged, customer, blindSender)
 		if err != nil {
 			t.Error(err)
 		}
@@ -121,7 +121,7 @@ func TestAHostThatTalksToAContainerIsProven(t *testing.T) {
 	}
 	done := make(chan []netip.Addr)
 	go func() {
-		proven, err := capture.Prove(t.Context(), venet, []netip.Addr{talks, forged}, 10)
+		proven, err := provenAddresses(t, venet, talks, forged)
 		if err != nil {
 			t.Error(err)
 		}
@@ -146,4 +146,17 @@ func TestAHostThatTalksToAContainerIsProven(t *testing.T) {
 			}
 		}
 	}
+}
+
+// provenAddresses returns the addresses that provably send at least 10 requests a second to a device.
+func provenAddresses(t *testing.T, device string, addresses ...netip.Addr) (proven []netip.Addr, err error) {
+	var sources []netip.Prefix
+	for _, a := range addresses {
+		sources = append(sources, netip.PrefixFrom(a, a.BitLen()))
+	}
+	sources, err = capture.ProveSources(t.Context(), device, sources, 10)
+	for _, s := range sources {
+		proven = append(proven, s.Addr())
+	}
+	return proven, err
 }

@@ -79,18 +79,9 @@ func (p *proof) holds(source netip.Prefix, requests float64) bool {
 	return all >= fewestPackets && 2*proven > all && float64(proven) >= requests
 }
 
-// Prove returns the addresses in the list that certainly flood the VM: in the next two seconds, each has provably sent at least the given
-// number of requests a second. It is for attacks by TCP; other addresses are never proven. Like Run, it must be called in the network
-// namespace of the interface, and needs CAP_NET_RAW.
-func Prove(ctx context.Context, device string, addresses []netip.Addr, requests float64) (proven []netip.Addr, err error) {
-	sources, err := ProveSources(ctx, device, singles(addresses), requests)
-	for _, s := range sources {
-		proven = append(proven, s.Addr())
-	}
-	return proven, err
-}
-
-// ProveSources is Prove for addresses and networks. The addresses of a network are judged together.
+// ProveSources returns the sources in the list that certainly flood the VM: in the next two seconds, each has provably sent at least the
+// given number of requests a second. The addresses of a network are judged together. It is for attacks by TCP; other sources are never
+// proven. Like Run, it must be called in the network namespace of the interface, and needs CAP_NET_RAW.
 func ProveSources(ctx context.Context, device string, sources []netip.Prefix, requests float64) (proven []netip.Prefix, err error) {
 	on, err := netlink.LinkByName(device)
 	if err != nil {

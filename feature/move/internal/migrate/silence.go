@@ -22,7 +22,6 @@ const (
 	// lastPings is how long End waits for a VM that does not answer.
 	lastPings = 10 * time.Second
 	echoReply = 0
-	echo      = 8
 )
 
 // AddressOf returns an IPv4 address of a VM, the zero Addr if it has none.
