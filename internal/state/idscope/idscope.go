@@ -13,9 +13,6 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Format is the first data format with scopes and fingerprints.
-const Format = 9
-
 // standalone begins the name of a scope that has only one node.
 const standalone = "node-"
 
