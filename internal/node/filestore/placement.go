@@ -16,7 +16,6 @@ type Peer struct {
 	Alive    bool
 	Drained  bool
 	Remote   bool // it keeps only its own files
-	Old      bool // its release keeps no copies
 }
 
 // Rank orders nodes for a key (rendezvous hashing). A node that joins or leaves does not change the order of the others.
@@ -28,7 +27,7 @@ func Rank(key, node string) string {
 // candidates returns the nodes that can keep the files of an origin, or a blob, in the order in which they should: the origin, one node of
 // each other zone, the other nodes, and at last those that are drained. A remote node is a candidate only for its own files.
 func candidates(key string, peers []Peer) []string {
-	peers = slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool { return !p.Alive || p.Old || p.Remote && p.ID != key })
+	peers = slices.DeleteFunc(slices.Clone(peers), func(p Peer) bool { return !p.Alive || p.Remote && p.ID != key })
 	ranks := make(map[string]string, len(peers))
 	for _, p := range peers {
 		ranks[p.ID] = Rank(key, p.ID)

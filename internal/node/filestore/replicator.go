@@ -113,7 +113,6 @@ func (r *Replicator) replicate(ctx context.Context, name string) {
 	}
 	for loop.Sleep(ctx, roundPause) {
 		if store == nil {
-			r.fetchFromOldNodes(ctx, r.blobs[name])
 			r.forgetReplacedBlobs(r.blobs[name])
 		} else if time.Since(tidied) > time.Hour {
 			tidied = time.Now()

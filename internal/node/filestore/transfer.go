@@ -171,18 +171,6 @@ func (r *Replicator) isHolder(key string) bool {
 	return slices.Contains(nodes[:min(len(nodes), holders)], r.opts.Node)
 }
 
-// fetchFromOldNodes fetches the blobs that this node should keep, as long as the fleet has nodes that make no offers.
-func (r *Replicator) fetchFromOldNodes(ctx context.Context, b Blobs) {
-	if !slices.ContainsFunc(r.opts.Peers(), func(p Peer) bool { return p.Old }) {
-		return
-	}
-	for _, name := range b.Wanted() {
-		if r.isHolder(name) {
-			_ = b.fetch(ctx, name) // the next round tries again
-		}
-	}
-}
-
 func (b Blobs) fetch(ctx context.Context, name string) error {
 	ctx, cancel := context.WithTimeout(ctx, fetchTime)
 	defer cancel()
