@@ -11,19 +11,13 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
-	"time"
 
 	"github.com/palisade/palisade/internal/util/files"
 )
 
-const (
-	// recordsDir has a record for each file of a durable Dir: an empty file named NAME@VERSION@SUM@LOST. A name can't be half written, and
-	// damage to one record affects no other.
-	recordsDir = ".checksums"
-	// strictMarker says that no release without checksums has written to the directory, so that any difference from a record is damage. If
-	// such a release runs after all, it deletes the marker, which looks like an abandoned temporary file.
-	strictMarker = ".strict.10"
-)
+// recordsDir has a record for each file of a durable Dir: an empty file named NAME@VERSION@SUM@LOST. A name can't be half written, and
+// damage to one record affects no other.
+const recordsDir = ".checksums"
 
 func checksum(data []byte) string {
 	sum := sha256.Sum256(data)
@@ -85,16 +79,4 @@ func (d *Dir) readRecords() (map[string][]File, error) {
 		}
 	}
 	return records, nil
-}
-
-// markStrict writes strictMarker once the fleet can't be downgraded any more. The directory must have been scanned. After an error, the
-// next call tries again.
-func (d *Dir) markStrict() {
-	if d.strict.Load() || d.store.mayDowngrade() {
-		return
-	}
-	path := filepath.Join(d.path, strictMarker)
-	if d.syncRecords() == nil && os.WriteFile(path, nil, 0o600) == nil {
-		d.strict.Store(os.Chtimes(path, time.Time{}, time.Unix(1, 0)) == nil)
-	}
 }

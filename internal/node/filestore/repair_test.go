@@ -209,25 +209,6 @@ func TestACrashInAWriteIsNotDamage(t *testing.T) {
 	}
 }
 
-func TestWritesOfAnEarlierReleaseAreKept(t *testing.T) {
-	f := newFleet(t, 3)
-	f.upgrading = true
-	n := f.nodes[0]
-	f.putDay("1")
-	f.rounds()
-	f.must(overwrite(f.dayPath(n), billed, time.Minute))
-	f.upgrading = false // even if the upgrade is final before the node has looked at its files
-	f.start(n)
-	f.rounds()
-	f.want("after the second upgrade", "n0", "day", billed)
-	f.must(overwrite(f.dayPath(n), flipped, time.Minute))
-	f.start(n)
-	f.wantRead(n, billed)
-	if marker, err := os.Stat(filepath.Join(n.dataDir, "bills", strictMarker)); err != nil || !unfinished(marker) {
-		t.Errorf("an earlier release would leave the marker: %v", err)
-	}
-}
-
 func TestAMajorityDecidesAboutDamageFromBeforeChecksums(t *testing.T) {
 	for victim := range 2 {
 		f, _ := fleetWithDay(t, 3)

@@ -32,8 +32,6 @@ type Options struct {
 	Peers         func() []Peer // including this node
 	Ask           func(ctx context.Context, node string, q fsm.Query) (fsm.Report, error)
 	Log           *slog.Logger
-	// MayDowngrade reports whether this node may still go back to a release without checksums. nil means that it may not.
-	MayDowngrade func() bool
 }
 
 // Replicator copies this node's durable files to other nodes, until three nodes have each file.
@@ -77,9 +75,6 @@ func (r *Replicator) Add(stores []*Store, blobs []Blobs) {
 	for _, s := range stores {
 		r.stores[s.spec.Name], s.peers, s.log = s, r.opts.Peers, r.opts.Log
 		s.repair = func(d *Dir, f File) { r.repair(context.Background(), d, f) } // repairTimeout ends it
-		if r.opts.MayDowngrade != nil {
-			s.mayDowngrade = r.opts.MayDowngrade
-		}
 	}
 	for _, b := range blobs {
 		r.blobs[b.Name] = b

@@ -21,10 +21,9 @@ import (
 
 // fleet has nodes with real disks. Their rounds run one after the other.
 type fleet struct {
-	t         *testing.T
-	nodes     []*node
-	calls     int
-	upgrading bool
+	t     *testing.T
+	nodes []*node
+	calls int
 }
 
 type node struct {
@@ -61,7 +60,6 @@ func (f *fleet) start(n *node) {
 	n.Alive, n.store = true, NewStore(n.dataDir, n.ID, Spec{Name: "bills"})
 	n.Replicator = NewReplicator(Options{
 		Node: n.ID, DataDir: n.dataDir, Peers: f.peers, Ask: f.ask, Log: slog.New(slog.DiscardHandler),
-		MayDowngrade: func() bool { return f.upgrading },
 	})
 	n.Add([]*Store{n.store}, nil)
 }

@@ -67,7 +67,7 @@ func (d *Dir) identify(found File, records []File, strict bool) (File, error) {
 	}
 	slices.SortFunc(records, func(a, b File) int { return byVersion(b, a) })
 	f := records[0]
-	mayBeRewritten := !strict && found.Version != f.Version // by an earlier release, after a downgrade
+	mayBeRewritten := !strict && found.Version != f.Version // see strictMarker
 	if mayBeRewritten || len(records) > 1 {
 		data, err := os.ReadFile(d.pathOf(found))
 		if err != nil && !isDataLoss(err) {

@@ -46,10 +46,9 @@ type Store struct {
 	attached         *attachment // see Attach; may be nil
 
 	// Replicator.Add sets these.
-	peers        func() []Peer
-	repair       func(*Dir, File)
-	mayDowngrade func() bool
-	log          *slog.Logger
+	peers  func() []Peer
+	repair func(*Dir, File)
+	log    *slog.Logger
 
 	mu   sync.Mutex
 	dirs map[string]*Dir // by origin; nil until the disk was read
@@ -59,7 +58,7 @@ type Store struct {
 func NewStore(dataDir, node string, spec Spec) *Store {
 	return &Store{
 		spec: spec, dataDir: dataDir, node: node, changed: make(chan struct{}, 1), log: slog.New(slog.DiscardHandler),
-		peers: func() []Peer { return nil }, repair: func(*Dir, File) {}, mayDowngrade: func() bool { return false },
+		peers: func() []Peer { return nil }, repair: func(*Dir, File) {},
 	}
 }
 
