@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -39,9 +40,11 @@ func TestTheAuditNamesUsersOfAProvider(t *testing.T) {
 	}
 }
 
-func TestALoginByAProviderWorksDuringAnUpgrade(t *testing.T) {
+func TestALoginByAProviderWorksWithAnOldMember(t *testing.T) {
 	p := newProvider(t)
-	b := newBrowser(newOIDCServer(t, apitest.NewUpgraded(t, 12), p))
+	f := apitest.NewUpgraded(t, 12)
+	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: 12}})
+	b := newBrowser(newOIDCServer(t, f, p))
 	b.do(t, "GET", visit(t, b, p), "")
 	if who := decode[wire.Whoami](t, b.do(t, "GET", "/v1/whoami", ""), 200); who.Session.DisplayName != "" {
 		t.Errorf("the earlier version can't read the session %+v", who.Session)

@@ -105,14 +105,17 @@ func TestUsesOfTokensAreSeldomWritten(t *testing.T) {
 	})
 }
 
-// TestBeforeAnUpgradeIsFinished: logins and tokens work, but the state does not record details that the earlier version can't read, such as
-// the last login.
-func TestBeforeAnUpgradeIsFinished(t *testing.T) {
+// TestWhileAnOldMemberHoldsTheFormatBack: logins and tokens work, but the state does not record details that this member can't read, such
+// as the last login.
+func TestWhileAnOldMemberHoldsTheFormatBack(t *testing.T) {
 	f := apitest.NewUpgraded(t, 1)
+	f.Admit("n2")
+	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: 1}})
 	f.Apply(fsm.PutUser{Name: "ann", Scope: api.ScopeAdmin, Password: walkPassword()})
 	s := newServer(t, f)
 	for _, finished := range []bool{false, true} {
 		if finished {
+			f.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format}})
 			f.Apply(fsm.FinishUpgrade{Format: fsm.Format})
 		}
 		decode[wire.Whoami](t, newBrowser(s).login(t, "ann", rightPassword), 200)
@@ -121,7 +124,7 @@ func TestBeforeAnUpgradeIsFinished(t *testing.T) {
 			t.Errorf("finished: %t, and after the login the user is %+v", finished, u)
 		}
 		st := decode[wire.Status](t, s.do(t, request{path: "/v1/status"}), 200)
-		if waits := st.Upgrade != nil && st.Upgrade.State == wire.UpgradeWaiting; waits == finished {
+		if waits := st.Upgrade != nil && st.Upgrade.State == wire.UpgradeRolling; waits == finished {
 			t.Errorf("finished: %t, and the status has %+v", finished, st.Upgrade)
 		}
 		if f.View().Format() != fsm.Format && finished || f.View().Format() != 1 && !finished {

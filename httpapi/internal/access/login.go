@@ -46,9 +46,6 @@ func (s *Resource) login(ctx context.Context, in *loginInput) (*loginOutput, err
 		return nil, err
 	}
 	op := fsm.CreateSession{User: user.Name, UserRevision: user.Revision, Note: true}
-	if s.Opts.Backend.View().Readable(op) != nil {
-		op.Note = false // staff must be able to log in while the fleet's format can't be raised
-	}
 	trustedDevice := ""
 	if knownDevice {
 		trustedDevice = in.Device

@@ -109,9 +109,6 @@ func (s *Resource) finishOIDC(ctx context.Context, in *finishOIDCInput) (*redire
 			"the identity provider knows you, but none of your groups has a role here; this node's log shows what the provider has sent")
 	}
 	op := fsm.CreateSession{User: user, DisplayName: who.DisplayName, Scope: api.Scope(who.Scope)}
-	if s.Opts.Backend.View().Readable(op) != nil {
-		op.DisplayName = "" // staff must be able to log in while the fleet's format can't be raised
-	}
 	_, session, err := s.startSession(ctx, op)
 	if err != nil {
 		return nil, err
