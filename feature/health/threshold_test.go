@@ -24,7 +24,8 @@ func TestAProblemBeginsAndEndsOnce(t *testing.T) {
 	}{
 		{"at its limit again and again", Threshold{Limit: 90}, false, []float64{50, 89, 90, 89, 90, 73, 72, 71, 89, 90}, "..xxxxx..x"},
 		{"a low value, with an end of its own", Threshold{Limit: 5, Recover: 8}, true, []float64{9, 6, 5, 7, 8, 9, 7}, "..xxx.."},
-		{"too short to count, so there is nothing to recover from", Threshold{Limit: 90, For: configtype.Duration{Duration: 2 * time.Second}}, false,
+		{"too short to count, so there is nothing to recover from",
+			Threshold{Limit: 90, For: configtype.Duration{Duration: 2 * time.Second}}, false,
 			[]float64{95, 95, 85, 95, 95, 95, 85, 10}, "xx.xxxx."},
 	} {
 		value := 0.0

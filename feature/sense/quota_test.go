@@ -174,7 +174,8 @@ func TestTheQuotaIsAThreshold(t *testing.T) {
 	if all := thresholdsOf(l.View(), "web"); all[incident.TrafficMonth] != 2000 || all[incident.TrafficDay] != 0 || all["mail"] == 0 {
 		t.Errorf("the ceilings are %v", all)
 	}
-	if _, err := (&thresholdsCmd{Set: []string{"traffic_year=1"}}).thresholds(); err == nil || !strings.Contains(err.Error(), "traffic_month") {
+	_, err = (&thresholdsCmd{Set: []string{"traffic_year=1"}}).thresholds()
+	if err == nil || !strings.Contains(err.Error(), "traffic_month") {
 		t.Errorf("an unknown kind: %v", err)
 	}
 }
