@@ -161,11 +161,11 @@ func newParser(c *rootCmd, stdout, stderr io.Writer, options ...kong.Option) (*k
 		return nil, err
 	}
 	c.Build = cli.Build{Version: buildVersion(), Features: features}
-	return kong.New(c, slices.Concat(options, c.ParserOptions(), []kong.Option{
+	return kong.New(c, slices.Concat(options, []kong.Option{
 		kong.Name("palisade"),
 		kong.Description(description),
 		kong.Vars{"kinds": wire.Kinds, "version": versionText(c.Build.Version)},
 		kong.Writers(stdout, stderr),
 		kong.Exit(func(code int) { panic(exit(code)) }), //nolint:forbidigo // kong goes on if this returns; run recovers it
-	})...)
+	}, c.ParserOptions())...)
 }

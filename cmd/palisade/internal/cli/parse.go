@@ -12,7 +12,8 @@ import (
 	"github.com/palisade/palisade/cmd/palisade/internal/help" //nolint:depguard // to give it back, see main
 )
 
-// ParserOptions returns the options that give all commands the same grammar and help.
+// ParserOptions returns the options that give all commands the same grammar and help. They must follow kong.Name, because
+// they find commands by their paths.
 func (g *Globals) ParserOptions() []kong.Option {
 	return []kong.Option{
 		kong.BindToProvider((*Globals).Client),
