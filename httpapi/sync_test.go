@@ -236,7 +236,7 @@ func TestSyncRefusesTheWhole(t *testing.T) {
 		says        string
 	}{
 		{"", "PK\x03\x04rest", 415, "save it as CSV"},
-		{"", "web\n\xc8\xe2\xe0\xed\n", 415, "line 2 has the byte 0xC8"},
+		{"", "web\n\xc8\xe2\xe0\xed\n", 415, "line 2 is not UTF-8"},
 		{"duration=x", "web", 422, "query.duration"},
 		{"duration=2d&ends_at=2090-01-01T00:00:00Z", "web", 422, "give one of them"},
 		{"kind=limit", "web", 422, "query.kind"},

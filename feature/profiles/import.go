@@ -15,7 +15,7 @@ type importCmd struct {
 	File          string            `arg:"" help:"An export of clients, or a table with the column account and any of name, email and language; - for standard input."`
 	AccountPrefix string            `placeholder:"TEXT" help:"Put this before each id, as account_prefix does in a billing module's config.php."`
 	Column        map[string]string `placeholder:"FIELD=TITLE" mapsep:"none" help:"Choose the column of a field: account, name, company, first_name, last_name, email or language."`
-	Encoding      string            `placeholder:"NAME" help:"The encoding of a file that is not Unicode, such as windows-1252 or windows-1251."`
+	Encoding      string            `placeholder:"NAME" help:"The encoding of a file that is not UTF-8, such as windows-1252 or windows-1251."`
 	SkipInvalid   bool              `help:"Skip and name unusable cells and rows, instead of refusing the file."`
 	DryRun        bool              `help:"Change nothing; check the file, and count the accounts that would change."`
 }

@@ -71,7 +71,9 @@ func TestExportsImportAsTheyAre(t *testing.T) {
 		},
 		"Cyrillic code page": {flags: importCmd{Encoding: "cp1251"}, file: "ID;\xd4\xc8\xce\n1;\xdf", want: "1/Я//"},
 		"MS-DOS":             {flags: importCmd{Encoding: "cp850"}, file: "ID;Name\n1;\x81", want: "1/ü//"},
-		"needless encoding":  {flags: importCmd{Encoding: "cp1251"}, file: "id,name\n1,Я", want: "1/Я//"},
+		"needless encoding":  {flags: importCmd{Encoding: "cp1251"}, file: "id,name\n1,A", want: "1/A//"},
+		"a mark overrides":   {flags: importCmd{Encoding: "cp1251"}, file: "\ufeffid,name\n1,Я", want: "1/Я//"},
+		"named UTF-16":       {flags: importCmd{Encoding: "utf-16le"}, file: "i\x00d\x00,\x00n\x00a\x00m\x00e\x00\n\x001\x00,\x00/\x04", want: "1/Я//"},
 		"Excel's tabs":       {file: "id\tname\n1\t\"\"\"A\"\" B\"\n2\tC\\D\\north\n", want: "1/\"A\" B//\n2/C\\D\\north//"},
 		"line break in tabs": {file: "id\tname\n1\t\"A\nB\"\n2\tC\n", want: "1/A B//\n2/C//"},
 		"hash in a name":     {file: "name,id\n#1 Hosting,1\n# a comment\n", want: "1/#1 Hosting//"},
@@ -135,7 +137,7 @@ func TestImportReadsEveryFormOfATable(t *testing.T) {
 	variants, want := texttest.Table(rows), "1/"+rows[1][1]+"/a@example.net/\n2/"+texttest.Name+"//"
 	for _, v := range append(variants, texttest.Saved(variants[0].Text)...) {
 		got := imported(importCmd{}, v.Text)
-		if refused := v.Cause != "" && strings.Contains(got, "--encoding"); got != want && !refused {
+		if refused := v.Cause != "" && (strings.Contains(got, "--encoding") || strings.Contains(got, "byte-order mark")); got != want && !refused {
 			t.Errorf("%s gives %q", v.Name, got)
 		}
 	}
@@ -165,6 +167,8 @@ func TestImportRefusesWhatIsUnclear(t *testing.T) {
 		{flags: importCmd{AccountPrefix: "f-"}, file: "id,name\n,Quux", want: "line 2: account"},
 		{flags: importCmd{Encoding: "ansi"}, file: "id,name", want: "is unknown"},
 		{flags: importCmd{Encoding: "utf-8"}, file: "id,name\n1,Quux\xfc", want: "not text in the encoding"},
+		{flags: importCmd{Encoding: "cp1251"}, file: "id,name\n1,Quuxü", want: "leave out --encoding"},
+		{flags: importCmd{Encoding: "cp1251"}, file: "PK\x03\x04\x98", want: "a spreadsheet"},
 		{flags: column("phone", "Tel"), file: "id,name", want: "there is no field"},
 		{flags: column("email", "Post"), file: "id,name", want: "that --column gives for email"},
 		{flags: importCmd{Column: map[string]string{"name": "A", "email": "a"}}, file: "id,a", want: "two fields"},

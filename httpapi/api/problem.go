@@ -352,6 +352,9 @@ func ReadFault(err error) *wire.Problem {
 	if kind := (*text.KindError)(nil); errors.As(err, &kind) {
 		return Refuse(wire.CodeMediaType, "the body is not JSON lines: %s", kind)
 	}
+	if wrong, ok := errors.AsType[*text.EncodingError](err); ok {
+		return Refuse(wire.CodeMediaType, "the body is not text in UTF-8: %s", wrong)
+	}
 	return Refuse(wire.CodeRequestTimeout, "the body did not arrive whole within %s", BulkReadTimeout)
 }
 

@@ -165,9 +165,8 @@ func newBulkDecoder(op *huma.Operation, schemas huma.Registry) *bulkDecoder {
 func (d *bulkDecoder) element(c *api.Caller, line []byte) element {
 	var fields map[string]any
 	err := api.UnmarshalJSON(line, &fields)
-	if wrong := (*text.EncodingError)(nil); errors.As(err, &wrong) {
-		return element{problem: api.Refuse(wire.CodeMalformedJSON, "the line has the byte 0x%X, which is not UTF-8; send the body in UTF-8",
-			wrong.Byte)}
+	if _, wrong := errors.AsType[*text.EncodingError](err); wrong {
+		return element{problem: api.Refuse(wire.CodeMalformedJSON, "the line is not UTF-8; send the body in UTF-8")}
 	}
 	if err != nil || fields == nil {
 		return element{problem: api.Refuse(wire.CodeMalformedJSON, "the line is not one JSON object")}

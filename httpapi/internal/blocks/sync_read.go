@@ -33,7 +33,6 @@ func readSyncBody(body io.Reader) (string, *wire.Problem) {
 		if line = text.TrimBytes(line); len(line) > 0 && line[0] != '#' {
 			entries++
 		}
-		_, encoding := errors.AsType[*text.EncodingError](err)
 		_, kind := errors.AsType[*text.KindError](err)
 		switch {
 		case entries > MaxElements+frame:
@@ -43,7 +42,7 @@ func readSyncBody(body io.Reader) (string, *wire.Problem) {
 			return all.String(), nil
 		case errors.Is(err, bufio.ErrBufferFull):
 			return "", api.Refuse(wire.CodeTooLarge, "line %d has more than the %d bytes allowed; nothing was changed", number, MaxBulkLine)
-		case encoding || kind:
+		case kind:
 			return "", api.Refuse(wire.CodeMediaType, "the body is not text in UTF-8: %s", err)
 		default:
 			return "", api.ReadFault(err)

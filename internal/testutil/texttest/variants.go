@@ -38,8 +38,8 @@ func Saved(sample string) []Variant {
 		{Name: "a line of spaces below", Text: sample + "   \n"},
 		{Name: "UTF-16, little-endian", Text: utf16(windows, unicode.LittleEndian, unicode.UseBOM)},
 		{Name: "UTF-16, big-endian", Text: utf16(windows, unicode.BigEndian, unicode.UseBOM)},
-		{Name: "UTF-16, little-endian, no mark", Text: utf16(sample, unicode.LittleEndian, unicode.IgnoreBOM)},
-		{Name: "UTF-16, big-endian, no mark", Text: utf16(sample, unicode.BigEndian, unicode.IgnoreBOM)},
+		{Name: "UTF-16, little-endian, no mark", Text: utf16(sample, unicode.LittleEndian, unicode.IgnoreBOM), Cause: notUTF8},
+		{Name: "UTF-16, big-endian, no mark", Text: utf16(sample, unicode.BigEndian, unicode.IgnoreBOM), Cause: notUTF8},
 		{Name: "Windows-1251", Text: encode(sample, charmap.Windows1251), Cause: notUTF8},
 		{Name: "Latin-1", Text: encode(strings.ReplaceAll(sample, Name, "Müller"), charmap.ISO8859_1), Cause: notUTF8},
 	}

@@ -1,43 +1,55 @@
-// Package text reads text as people and programs save it: with a byte-order mark, in UTF-16, and with the line ends of Windows.
+// Package text reads text as people and programs save it: in UTF-8, in UTF-16 with a byte-order mark, and with the line ends of Windows.
+// It never guesses an encoding.
 package text
 
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
+	"math"
 	"os"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
-	encoding "golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/encoding"
+	unicodeenc "golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 )
 
-// EncodingError is the error for text in an encoding that can't be recognized, such as a code page of Windows.
+// EncodingError is the error for text that is not UTF-8 and has no byte-order mark, such as text in a code page of Windows.
 type EncodingError struct {
-	Line int // from 1
-	Byte byte
+	Line     int  // from 1
+	ZeroByte bool // no text in UTF-8 or in a code page has one
 }
 
 // Error implements error.
 func (e *EncodingError) Error() string {
-	if e.Byte == 0 {
-		return fmt.Sprintf("line %d has a zero byte, so this is not text in UTF-8; save it as UTF-8", e.Line)
+	if e.ZeroByte {
+		return fmt.Sprintf("line %d has a zero byte; save the text as UTF-8, or as UTF-16 with a byte-order mark", e.Line)
 	}
-	return fmt.Sprintf("line %d has the byte 0x%X, which is not UTF-8; save the text as UTF-8", e.Line, e.Byte)
+	return fmt.Sprintf("line %d is not UTF-8; save the text as UTF-8", e.Line)
 }
 
 // NewReader returns the text of r in UTF-8, without a byte-order mark and with LF at the end of each line. UTF-16 is read if it has a
-// byte-order mark or begins with an ASCII character. Bytes that are not UTF-8 end the text with an EncodingError: a decoder would replace
-// them, and two names could become the same.
-func NewReader(r io.Reader) io.Reader { return &reader{in: bufio.NewReader(r), strict: true, line: 1} }
+// byte-order mark. Zero bytes and bytes that are not UTF-8 end the text with an EncodingError: a decoder would replace them, and two names
+// could become the same.
+func NewReader(r io.Reader) io.Reader { return newReader(r, encoding.UTF8Validator, math.MaxInt) }
 
-// NewLenientReader is like NewReader but keeps bytes that are not UTF-8. It is for names that customers choose, which must not make a whole
-// file unreadable.
-func NewLenientReader(r io.Reader) io.Reader { return &reader{in: bufio.NewReader(r), line: 1} }
+// NewLenientReader is like NewReader but keeps bytes that are not UTF-8. It is for comments, and for names that customers choose, which
+// must not make a whole file unreadable. For that reason it refuses zero bytes only in the first two lines. That is enough to refuse UTF-16
+// without a mark, which has one in each line end.
+func NewLenientReader(r io.Reader) io.Reader { return newReader(r, transform.Nop, 2) }
+
+func newReader(r io.Reader, validator transform.Transformer, zeroFreeLines int) io.Reader {
+	raw := bufio.NewReader(r)
+	// The validator comes second, because BOMOverride skips its fallback after the mark of UTF-8.
+	decoded := transform.NewReader(raw, transform.Chain(unicodeenc.BOMOverride(transform.Nop), validator))
+	return &reader{raw: raw, decoded: decoded, zeroFreeLines: zeroFreeLines}
+}
 
 // Bytes returns b as NewReader would read it. It also removes no-break spaces and invisible characters around lines, because parsers
 // refuse them. The result is b itself if there is nothing to change.
@@ -104,31 +116,35 @@ func isASCII(b []byte) bool {
 	return true
 }
 
+// reader unifies the line ends of decoded text, and gives errors their line.
 type reader struct {
-	in      io.Reader
-	strict  bool
-	begun   bool
-	line    int
-	cr      bool   // the last byte was CR, so an LF belongs to the same line end
-	partial []byte // of a character whose other bytes are still to come
-	err     error
+	raw           *bufio.Reader
+	decoded       io.Reader
+	zeroFreeLines int  // how many lines at the beginning must have no zero byte
+	line          int  // 0 before the first Read
+	cr            bool // the last byte was CR, so an LF belongs to the same line end
+	err           error
 }
 
 // Read implements io.Reader.
 func (r *reader) Read(p []byte) (int, error) {
-	if !r.begun {
-		r.begun = true
-		r.err = r.begin()
+	if r.line == 0 {
+		r.line = 1
+		r.err = checkKind(r.raw)
 	}
 	for r.err == nil && len(p) > 0 {
 		var n int
-		n, r.err = r.in.Read(p)
+		n, r.err = r.decoded.Read(p)
 		n = r.lineEnds(p[:n])
-		if r.strict {
-			n = r.check(p[:n])
-			if errors.Is(r.err, io.EOF) && len(r.partial) > 0 {
-				r.err = &EncodingError{r.line, r.partial[0]}
+		if beforeZero, _, found := bytes.Cut(p[:n], []byte{0}); found {
+			if line := r.line + bytes.Count(beforeZero, []byte{'\n'}); line <= r.zeroFreeLines {
+				r.err = &EncodingError{Line: line, ZeroByte: true}
+				break
 			}
+		}
+		r.line += bytes.Count(p[:n], []byte{'\n'})
+		if errors.Is(r.err, encoding.ErrInvalidUTF8) {
+			r.err = &EncodingError{Line: r.line}
 		}
 		if n > 0 {
 			return n, nil
@@ -137,28 +153,13 @@ func (r *reader) Read(p []byte) (int, error) {
 	return 0, r.err
 }
 
-// begin skips a byte-order mark, and decodes UTF-16. If the file is not text, the error names its type.
-func (r *reader) begin() error {
-	in := r.in.(*bufio.Reader) //nolint:forcetypeassert // as New has made it
-	head, _ := in.Peek(8)
-	if err := kindOf(head); err != nil {
-		return err
+// checkKind returns a KindError if a file is not text, or the error of reading its first bytes.
+func checkKind(file *bufio.Reader) error {
+	head, err := file.Peek(8)
+	if errors.Is(err, io.EOF) {
+		err = nil
 	}
-	mark, err := in.Peek(3)
-	switch {
-	case bytes.HasPrefix(mark, []byte("\xff\xfe")), bytes.HasPrefix(mark, []byte("\xfe\xff")):
-		r.in = transform.NewReader(in, encoding.UTF16(encoding.BigEndian, encoding.ExpectBOM).NewDecoder())
-	case len(mark) > 1 && mark[0] != 0 && mark[1] == 0: // no text in UTF-8 has zero bytes
-		r.in = transform.NewReader(in, encoding.UTF16(encoding.LittleEndian, encoding.IgnoreBOM).NewDecoder())
-	case len(mark) > 1 && mark[0] == 0 && mark[1] != 0:
-		r.in = transform.NewReader(in, encoding.UTF16(encoding.BigEndian, encoding.IgnoreBOM).NewDecoder())
-	case string(mark) == "\ufeff":
-		_, err = in.Discard(len(mark))
-	}
-	if errors.Is(err, io.EOF) { // the text is shorter than a mark
-		return nil
-	}
-	return err
+	return cmp.Or(kindOf(head), err)
 }
 
 // lineEnds turns CR LF and CR into LF, in place, and returns the number of remaining bytes.
@@ -180,43 +181,4 @@ func (r *reader) lineEnds(b []byte) int {
 		r.cr = c == '\r'
 	}
 	return len(out)
-}
-
-// check returns the number of bytes before the first one that is not UTF-8, and sets the error for that one.
-func (r *reader) check(b []byte) int {
-	done := 0
-	for len(r.partial) > 0 && done < len(b) && !utf8.FullRune(r.partial) {
-		r.partial = append(r.partial, b[done])
-		done++
-	}
-	if utf8.FullRune(r.partial) {
-		if c, size := utf8.DecodeRune(r.partial); c == utf8.RuneError && size == 1 {
-			return r.refuse(b, 0, r.partial[0])
-		}
-		r.partial = r.partial[:0]
-	}
-	rest := b[done:]
-	if bytes.IndexByte(rest, 0) < 0 && utf8.Valid(rest) {
-		r.line += bytes.Count(rest, []byte{'\n'})
-		return len(b)
-	}
-	for i := 0; i < len(rest); {
-		c, size := utf8.DecodeRune(rest[i:])
-		switch {
-		case c == 0, c == utf8.RuneError && size == 1 && utf8.FullRune(rest[i:]):
-			return r.refuse(b, done+i, rest[i])
-		case c == utf8.RuneError && size == 1:
-			r.partial = append(r.partial, rest[i:]...)
-			return len(b)
-		case c == '\n':
-			r.line++
-		}
-		i += size
-	}
-	return len(b)
-}
-
-func (r *reader) refuse(b []byte, at int, c byte) int {
-	r.err = &EncodingError{r.line, c}
-	return len(b[:at])
 }

@@ -10,6 +10,7 @@ import (
 	"testing/iotest"
 	"unicode/utf8"
 
+	"golang.org/x/text/encoding/unicode"
 	"pgregory.net/rapid"
 
 	"github.com/palisade/palisade/internal/testutil/proptest"
@@ -68,9 +69,10 @@ func TestOtherEncodingsAreRefusedWithTheLine(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "unpaid.txt")
 	for content, want := range map[string]string{
-		"ok\r\n\r\n\xc8\xe2\xe0\xed\xee\xe2\n": "line 3 has the byte 0xC8, which is not UTF-8; save the text as UTF-8",
-		"ab\x00\n":                             "line 1 has a zero byte, so this is not text in UTF-8; save it as UTF-8",
-		"cut \xd0":                             "line 1 has the byte 0xD0, which is not UTF-8; save the text as UTF-8",
+		"ok\r\n\r\n\xc8\xe2\xe0\xed\xee\xe2\n": "line 3 is not UTF-8; save the text as UTF-8",
+		"ab\x00\n":                             "line 1 has a zero byte; save the text as UTF-8, or as UTF-16 with a byte-order mark",
+		"\ufeffok\n\xfc\n":                     "line 2 is not UTF-8; save the text as UTF-8",
+		"cut \xd0":                             "line 1 is not UTF-8; save the text as UTF-8",
 		"\x1f\x8b\x08\x00":                     "it is packed with gzip; unpack it with gunzip",
 		"%PDF-1.7\n":                           "it is a PDF; save it as CSV or as text in UTF-8",
 	} {
@@ -83,6 +85,25 @@ func TestOtherEncodingsAreRefusedWithTheLine(t *testing.T) {
 	}
 	if got, err := io.ReadAll(NewLenientReader(strings.NewReader("\ufeff\xc8\r\n"))); err != nil || string(got) != "\xc8\n" {
 		t.Errorf("lenient: %q, %v", got, err)
+	}
+}
+
+// UTF-16 without a mark can be valid UTF-8, also if it begins with an empty line or with letters that have no zero byte.
+func TestUTF16NeedsItsMark(t *testing.T) {
+	t.Parallel()
+	for _, sample := range []string{"192.0.2.1", "\n192.0.2.1\n", texttest.Name + "\r\n192.0.2.1\r\n"} {
+		for _, order := range []unicode.Endianness{unicode.LittleEndian, unicode.BigEndian} {
+			saved, _ := unicode.UTF16(order, unicode.IgnoreBOM).NewEncoder().String(sample)
+			for _, newReader := range []func(io.Reader) io.Reader{NewReader, NewLenientReader} {
+				if got, err := io.ReadAll(newReader(strings.NewReader(saved))); err == nil || !strings.Contains(err.Error(), "byte-order mark") {
+					t.Errorf("%q: %q, %v", saved, got, err)
+				}
+			}
+		}
+	}
+	const stray = "192.0.2.1\n192.0.2.2\n# \x00\n"
+	if got, err := io.ReadAll(NewLenientReader(strings.NewReader(stray))); err != nil || string(got) != stray {
+		t.Errorf("a zero byte in a comment: %q, %v", got, err)
 	}
 }
 

@@ -22,7 +22,7 @@ var errNoHeader = errors.New("the first lines have no header such as account,nam
 
 // Options has what a file does not tell by itself.
 type Options struct {
-	Encoding string            // used if the file is not Unicode
+	Encoding string            // of a file without a byte-order mark; "" is UTF-8
 	Columns  map[string]string // titles of columns, by field
 }
 

@@ -10,6 +10,8 @@ import (
 	"golang.org/x/text/encoding"
 	"golang.org/x/text/encoding/htmlindex"
 	"golang.org/x/text/encoding/ianaindex"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -20,10 +22,10 @@ const (
 	usualEncodings = "--encoding windows-1252 for Western European text, or --encoding windows-1251 for Cyrillic"
 )
 
-// decode returns a file's text in UTF-8. Unicode is read as such even if an encoding is named, because decoding it again would garble it.
+// decode returns a file's text in UTF-8. A byte-order mark overrides the named encoding.
 func decode(in io.Reader, encodingName string) (string, error) {
-	legacy := findEncoding(encodingName)
-	if legacy == nil && encodingName != "" {
+	named := findEncoding(encodingName)
+	if named == nil && encodingName != "" {
 		return "", fmt.Errorf("the encoding %q is unknown; use for example %s", encodingName, usualEncodings)
 	}
 	data, err := io.ReadAll(io.LimitReader(in, maxFileBytes+1))
@@ -33,19 +35,31 @@ func decode(in io.Reader, encodingName string) (string, error) {
 	if len(data) > maxFileBytes {
 		return "", fmt.Errorf("it has more than %d MiB", maxFileBytes>>20)
 	}
+	if named != nil {
+		return readNamed(data, named, encodingName)
+	}
 	content, err := readText(data)
-	wrong, notUnicode := errors.AsType[*text.EncodingError](err)
-	switch {
-	case !notUnicode, wrong.Byte == 0: // no legacy encoding has zero bytes
-		return content, err
-	case legacy == nil:
+	if wrong, ok := errors.AsType[*text.EncodingError](err); ok && !wrong.ZeroByte {
 		return "", fmt.Errorf("line %d is not UTF-8; name the file's encoding: %s", wrong.Line, usualEncodings)
 	}
-	data, err = legacy.NewDecoder().Bytes(data)
-	if err != nil || bytes.ContainsRune(data, utf8.RuneError) {
-		return "", fmt.Errorf("it is not text in the encoding %s", encodingName)
+	return content, err
+}
+
+func readNamed(data []byte, named encoding.Encoding, name string) (string, error) {
+	// A code page accepts any bytes, so it would silently garble the names in a file that is UTF-8.
+	asUTF8, errUTF8 := readText(data)
+	if _, ok := errors.AsType[*text.KindError](errUTF8); ok {
+		return "", errUTF8
 	}
-	return readText(data)
+	decoded, _, err := transform.Bytes(unicode.BOMOverride(named.NewDecoder()), data)
+	if err != nil || errUTF8 != nil && bytes.ContainsRune(decoded, utf8.RuneError) {
+		return "", fmt.Errorf("it is not text in the encoding %s", name)
+	}
+	content, err := readText(decoded)
+	if errUTF8 == nil && content != asUTF8 {
+		return "", fmt.Errorf("it is valid UTF-8, which the encoding %s would garble; leave out --encoding", name)
+	}
+	return content, err
 }
 
 func readText(data []byte) (string, error) {

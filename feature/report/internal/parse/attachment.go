@@ -75,7 +75,10 @@ func (c *content) open(name string, data []byte, depth int) (unread string) {
 	case !strings.HasPrefix(sniffed, "text/") && extension != ".csv":
 		return unknown
 	}
-	data, _ = io.ReadAll(text.NewLenientReader(bytes.NewReader(data))) // reading from memory does not fail
+	data, err := io.ReadAll(text.NewLenientReader(bytes.NewReader(data)))
+	if err != nil {
+		return err.Error()
+	}
 	if r, ok := readXARF(data); !ok {
 		c.files = append(c.files, file{name: short(name), text: string(data), attachment: len(c.attachments)})
 	} else if c.xarf == nil {

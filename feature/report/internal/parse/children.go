@@ -11,7 +11,7 @@ import (
 var (
 	children = regexp.MustCompile(`(?i)\bcs[ae]m\b|child[\s\pZ>_-]*(sexual|abuse|porn|exploit)|kinderporno|детск\S+[\s\pZ>]+порно`)
 	// footer is limited to ten lines, because a forwarded report or a log may follow it.
-	footer = regexp.MustCompile(`(?i)\n(?:-- ?|(?:(?:best|kind) )?regards,?|sincerely,?|mit freundlichen grüßen,?)\n(?:.*\n?){0,10}`)
+	footer = regexp.MustCompile(`(?i)\n(?:-- ?|(?:(?:best|kind) )?regards,?|sincerely,?|mit freundlichen gr.{1,4}en,?)\n(?:.*\n?){0,10}`)
 	// afterFooter matches the lines that end a signature early.
 	afterFooter = regexp.MustCompile(`(?im)^[> ]*(?:-{2,} ?(?:original|forwarded|urspr|weitergel|исходн|перес)|begin forwarded|` +
 		`(?:from|von|от|subject):|on .* wrote:|p\.?s\b)`)

@@ -87,6 +87,7 @@ func TestChildAbuse(t *testing.T) {
 		`{"xarf_version":"4.0.0","type":"csem","url":"http://192.0.2.7/x"}`:    true,
 		"Hello,\nwe found child sexual abuse material.\n\nRegards,\nA hotline": true,
 		log + "-- \nWe fight CSAM.":                                            false,
+		log + "Mit freundlichen Gr\xfc\xdfen\nWe fight CSAM.":                  false,
 		log + "Reports about CSAM go to the hotline.":                          false,
 		log + "We handle spam, phishing and CSAM.":                             false,
 	} {

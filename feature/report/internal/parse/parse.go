@@ -12,8 +12,6 @@ import (
 	"time"
 	"unicode/utf8"
 
-	"golang.org/x/text/encoding/charmap"
-
 	"github.com/palisade/palisade/internal/util/compressed"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -126,12 +124,10 @@ func finish(r Report, now time.Time) Report {
 	return r
 }
 
-// beginning returns the beginning of a text. One that is not UTF-8 is read as Windows-1252, in which addresses and times stay right.
+// beginning returns the beginning of a text. Bytes that are not UTF-8 are replaced: a report can't be refused for an encoding that its
+// sender has not named, and addresses and times are ASCII.
 func beginning(b []byte) (s string, cut bool) {
-	if !utf8.Valid(b) {
-		b, _ = charmap.Windows1252.NewDecoder().Bytes(b[:min(len(b), 3*maxText)]) // every byte has a character
-	}
-	s = strings.ReplaceAll(string(b), "\r\n", "\n")
+	s = strings.ReplaceAll(strings.ToValidUTF8(string(b), "\ufffd"), "\r\n", "\n")
 	if len(s) > maxText { // an address that is cut in the middle would be another one
 		return s[:strings.LastIndexAny(s[:maxText], " \n")+1], true
 	}

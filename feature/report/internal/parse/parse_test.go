@@ -59,6 +59,7 @@ func samples() map[string][2]string {
 	return map[string][2]string{
 		"a log without year and zone": {log, guessed},
 		"in UTF-16":                   {utf16, guessed},
+		"in an unnamed code page":     {"Gr\xfc\xdfe\n" + strings.ReplaceAll(log, "from ", "from\xa0"), guessed},
 		"with its zone":               {"Note: Local timezone is +0100 (CET)\r\n" + log, "plain guessing; 192.0.2.7 2026-12-31 22:59:50 to 23:00:10"},
 		"with two zones":              {"timezone: +0100\nall times are in UTC\n" + log, guessed},
 		"a firewall, with the victim": {"DoS\n2027-01-01T10:00:00Z SRC=192.0.2.7 DST=203.0.113.1 SPT=1 DPT=80",

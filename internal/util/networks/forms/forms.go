@@ -42,7 +42,10 @@ func Read(r io.Reader, column string, to List) error {
 	for {
 		line, err := p.in.ReadSlice('\n')
 		p.n++
+		_, namesLine := errors.AsType[*text.EncodingError](err)
 		switch {
+		case namesLine:
+			return err
 		case errors.Is(err, bufio.ErrBufferFull):
 			return fmt.Errorf("line %d is longer than %d KiB", p.n, longestLine>>10)
 		case err != nil && !errors.Is(err, io.EOF):
