@@ -3,16 +3,18 @@ package web
 
 import (
 	"bytes"
-	"compress/gzip"
 	"crypto/sha256"
 	"embed"
 	"encoding/hex"
+	"errors"
 	"io/fs"
 	"net/http"
 	"path"
 	"strings"
 	"sync"
 	"time"
+
+	"github.com/klauspost/compress/gzhttp"
 )
 
 //go:embed dist
@@ -32,22 +34,22 @@ const (
 
 // file is one file of the build, ready to be sent.
 type file struct {
-	kind    string
-	cache   string
-	tag     string // ETag
-	plain   []byte
-	gzipped []byte // nil if it is not smaller than plain
+	kind  string
+	cache string
+	tag   string // ETag; a weak one, because it stands for the compressed form too
+	body  []byte
 }
 
 // Handler answers GET and HEAD with the page and its assets. A path without a file is a client-side route and gets the page, unless it
 // begins with /assets/. No login is needed, because the files are public and the same for everybody.
 func Handler() http.Handler {
-	files := sync.OnceValue(func() handler { // loaded at the first request, because the agent has more urgent work when it starts
-		files, err := load(dist)
-		if err != nil {
+	files := sync.OnceValue(func() http.Handler { // loaded at the first request, because the agent has more urgent work when it starts
+		files, errFiles := load(dist)
+		compress, err := gzhttp.NewWrapper(gzhttp.EnableZstd(false), gzhttp.ExceptContentTypes([]string{"font/woff2"}))
+		if err := errors.Join(errFiles, err); err != nil {
 			panic("web: " + err.Error()) //nolint:forbidigo // the files are part of the binary: a build that is broken, found by the first test
 		}
-		return files
+		return compress(handler(files))
 	})
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { files().ServeHTTP(w, r) })
 }
@@ -82,29 +84,10 @@ func (files handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Content-Type", f.kind)
 	h.Set("Cache-Control", f.cache)
 	h.Set("ETag", f.tag)
-	h.Set("Vary", "Accept-Encoding")
-	body := f.plain
-	if f.gzipped != nil && acceptsGzip(r.Header.Get("Accept-Encoding")) {
-		h.Set("Content-Encoding", "gzip")
-		h.Set("ETag", strings.TrimSuffix(f.tag, `"`)+`-gzip"`)
-		body = f.gzipped
-	}
-	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(body))
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(f.body))
 }
 
-// acceptsGzip reports whether an Accept-Encoding header allows gzip. A weight of 0 forbids it.
-func acceptsGzip(accept string) bool {
-	for part := range strings.SplitSeq(accept, ",") {
-		name, weight, _ := strings.Cut(strings.TrimSpace(part), ";")
-		if strings.TrimSpace(name) == "gzip" {
-			q := strings.ReplaceAll(weight, " ", "")
-			return q != "q=0" && !strings.HasPrefix(q, "q=0.0")
-		}
-	}
-	return false
-}
-
-// load reads and compresses the build.
+// load reads the build.
 func load(fsys fs.FS) (map[string]*file, error) {
 	files := map[string]*file{}
 	err := fs.WalkDir(fsys, "dist", func(name string, d fs.DirEntry, err error) error {
@@ -116,24 +99,10 @@ func load(fsys fs.FS) (map[string]*file, error) {
 			return err
 		}
 		sum := sha256.Sum256(b)
-		f := &file{kind: kindOf(name), cache: askFirst, tag: `"` + hex.EncodeToString(sum[:8]) + `"`, plain: b}
+		f := &file{kind: kindOf(name), cache: askFirst, tag: `W/"` + hex.EncodeToString(sum[:8]) + `"`, body: b}
 		name = strings.TrimPrefix(name, "dist/")
 		if strings.HasPrefix(name, "assets/") {
 			f.cache = forever
-		}
-		var z bytes.Buffer
-		zw, err := gzip.NewWriterLevel(&z, gzip.BestCompression)
-		if err != nil {
-			return err
-		}
-		if _, err := zw.Write(b); err != nil {
-			return err
-		}
-		if err := zw.Close(); err != nil {
-			return err
-		}
-		if z.Len() < len(b) {
-			f.gzipped = z.Bytes()
 		}
 		files[name] = f
 		return nil

@@ -130,11 +130,23 @@ func TestOnlyReads(t *testing.T) {
 
 // A browser that has the page asks whether it has changed, and is told that it has not.
 func TestUnchanged(t *testing.T) {
-	r := httptest.NewRequest(http.MethodGet, "/", nil)
-	r.Header.Set("If-None-Match", ask(t, http.MethodGet, "/", "").Header.Get("ETag"))
-	w := httptest.NewRecorder()
-	Handler().ServeHTTP(w, r)
-	if w.Code != http.StatusNotModified {
-		t.Errorf("%d", w.Code)
+	script := regexp.MustCompile(`/assets/[^"]+\.js`).FindString(text(t, ask(t, http.MethodGet, "/", "")))
+	for _, target := range []string{"/", script} {
+		for _, accept := range []string{"", "gzip"} {
+			first := ask(t, http.MethodGet, target, accept)
+			r := httptest.NewRequest(http.MethodGet, target, nil)
+			r.Header.Set("Accept-Encoding", accept)
+			r.Header.Set("If-None-Match", first.Header.Get("ETag"))
+			w := httptest.NewRecorder()
+			Handler().ServeHTTP(w, r)
+			if w.Code != http.StatusNotModified || w.Body.Len() > 0 {
+				t.Errorf("%s, %q: %d with %d bytes", target, accept, w.Code, w.Body.Len())
+			}
+			for _, h := range []http.Header{first.Header, w.Header()} {
+				if h.Get("Vary") != "Accept-Encoding" || h.Get("Cache-Control") == "" || !strings.HasPrefix(h.Get("ETag"), "W/") {
+					t.Errorf("%s, %q: %v", target, accept, h)
+				}
+			}
+		}
 	}
 }
