@@ -235,7 +235,7 @@ func TestTwoFilesWithOneID(t *testing.T) {
 func TestReadRefuses(t *testing.T) {
 	dir := t.TempDir()
 	large := filepath.Join(dir, "large.json")
-	if err := os.WriteFile(large, make([]byte, MaxFileBytes+1), 0o600); err != nil {
+	if err := os.WriteFile(large, []byte(strings.Repeat(" ", MaxFileBytes+1)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if _, _, err := read(large, stamp{}); err == nil || !strings.Contains(err.Error(), "larger than") {
