@@ -108,7 +108,7 @@ func syncLines(body string, in *syncInput, known func(string) bool) ([]syncLine,
 func withoutComment(cell string, known func(string) bool) string {
 	i := strings.IndexByte(cell, '#')
 	if i > 0 && (cell[i-1] == ' ' || cell[i-1] == '\t') && !known(cell) {
-		return text.Trim(cell[:i])
+		cell, _ = table.Unquote(cell[:i])
 	}
 	return cell
 }

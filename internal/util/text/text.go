@@ -79,7 +79,12 @@ func ReadFile(path string) ([]byte, error) {
 }
 
 // Trim removes white space and invisible characters around a value, such as a no-break space or a byte-order mark that was copied with it.
-func Trim(s string) string { return strings.TrimFunc(s, unseen) }
+func Trim(s string) string {
+	if s = strings.TrimSpace(s); s == "" || s[0] < utf8.RuneSelf && s[len(s)-1] < utf8.RuneSelf {
+		return s // most cells of large tables; searching Unicode's tables is slow
+	}
+	return strings.TrimFunc(s, unseen)
+}
 
 // TrimBytes is Trim for bytes.
 func TrimBytes(b []byte) []byte { return bytes.TrimFunc(b, unseen) }

@@ -33,7 +33,7 @@ func (f *addressFile) table(content string) addressTable {
 		}
 		switch {
 		case hasEntry[number] && separator != 0:
-			t.byLine[number] = table.Split(nil, rest[:table.RowEnd(rest, separator)], separator)
+			t.byLine[number] = table.Split(nil, rest, separator)
 			t.Rows = append(t.Rows, t.byLine[number])
 		case len(f.entries) > 0 && number < f.entries[0].line && (f.invalid == nil || number < f.invalid[0].line):
 			above = append(above, strings.TrimRight(line, "\n"))
@@ -60,7 +60,7 @@ func (f *addressFile) table(content string) addressTable {
 // separatorOf returns the character that separates an address from other cells in the first row of a text, or 0 if there is none.
 func separatorOf(rows string) byte {
 	for _, separator := range []byte(table.Separators) {
-		cells := table.Split(nil, rows[:table.RowEnd(rows, separator)], separator)
+		cells := table.Split(nil, rows, separator)
 		if len(cells) > 1 && slices.ContainsFunc(cells, isAddressCell) {
 			return separator
 		}

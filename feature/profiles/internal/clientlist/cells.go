@@ -19,7 +19,6 @@ type dialect struct {
 
 var (
 	mysqlEscapes = strings.NewReplacer(`\\`, `\`, `\n`, "\n", `\t`, "\t", `\0`, "") //nolint:gochecknoglobals // a constant
-	quotedCell   = regexp.MustCompile(`^ *"((?:[^"]|"")*)" *`)
 	htmlEntity   = regexp.MustCompile(`&#?\w+;`)
 	// escapedFormula matches a cell that an export keeps a spreadsheet from running.
 	escapedFormula = regexp.MustCompile(`^'[-=+@]`)
@@ -51,44 +50,16 @@ func (d dialect) rows(body string) iter.Seq[string] {
 
 func (d dialect) cells(row string) []string {
 	if !d.plain {
-		return split(row, d.separator)
+		return table.Split(nil, row, d.separator)
 	}
 	cells := strings.Split(row, "\t")
 	for i, cell := range cells {
 		if d.escapes {
 			cell = mysqlEscapes.Replace(cell)
 		}
-		cell = text.Trim(cell)
-		if inner, rest, ok := cutQuoted(cell); ok && rest == "" {
-			cell = text.Trim(strings.ReplaceAll(inner, `""`, `"`))
-		}
-		cells[i] = cell
+		cells[i], _ = table.Unquote(cell)
 	}
 	return cells
-}
-
-// split cuts a row into cells. Unlike table.Split, it keeps a name that only begins with a quotation, as in `"Example" Ltd`. WHMCS doubles
-// quotation marks in unquoted cells too.
-func split(row string, separator byte) (cells []string) {
-	for more := true; more; {
-		var cell string
-		inner, rest, quoted := cutQuoted(row)
-		if after, next, found := strings.Cut(rest, string(separator)); quoted && text.Trim(after) == "" {
-			cell, row, more = inner, next, found
-		} else {
-			cell, row, more = strings.Cut(row, string(separator))
-		}
-		cells = append(cells, text.Trim(strings.ReplaceAll(cell, `""`, `"`)))
-	}
-	return cells
-}
-
-// cutQuoted cuts a quotation from the beginning of a text.
-func cutQuoted(s string) (inner, rest string, ok bool) {
-	if m := quotedCell.FindStringSubmatch(s); m != nil {
-		return m[1], s[len(m[0]):], true
-	}
-	return "", s, false
 }
 
 // value undoes what an export has done to the content of a cell.

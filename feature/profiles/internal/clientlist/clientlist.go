@@ -56,13 +56,13 @@ func Read(in io.Reader, o Options) (*List, error) {
 			break
 		}
 		for _, separator := range []byte(table.Separators) {
-			titles := rest[:table.RowEnd(rest, separator)] // a quoted title can have line breaks
-			h, err := readHeader(split(titles, separator), known)
+			titles, end := table.Cut(nil, rest, separator) // a quoted title can have line breaks
+			h, err := readHeader(titles, known)
 			if err != nil {
 				problem = cmp.Or(problem, fmt.Errorf("line %d: %w", number, err))
 			}
 			if h != nil {
-				body, first := strings.TrimPrefix(rest[len(titles):], "\n"), number+1+strings.Count(titles, "\n")
+				body, first := strings.TrimPrefix(rest[end:], "\n"), number+1+strings.Count(rest[:end], "\n")
 				return &List{Rows: h.rows(newDialect(body, separator, len(h.titles)), body, first), Ignored: h.ignored()}, nil
 			}
 		}

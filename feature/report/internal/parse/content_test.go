@@ -70,9 +70,15 @@ func TestTables(t *testing.T) {
 			t.Errorf("%d: %+v", i, r)
 		}
 	}
+	for _, m := range mustRead(t, strings.TrimSuffix(rows, "\"\n")).Mentions {
+		if m.InField {
+			t.Errorf("a line in a cell that is not closed is taken for a row: %+v", m)
+		}
+	}
 	for name, content := range map[string]string{
 		"nesting": zipped(zipped(zipped(rows))),
 		"size":    gzipped(strings.Repeat(",", maxUnpacked+1)),
+		"cells":   "ip,port\n" + strings.Repeat(",", 2*maxText),
 		"rows":    "ip,port\n" + strings.Repeat("192.0.2.7,1\n", maxRows+1),
 	} {
 		if r := mustRead(t, attached(content)); !r.Cut || r.Attachments[0].Unread != tooLarge {

@@ -8,11 +8,13 @@ import (
 	"strings"
 	"time"
 	"unicode"
+
+	texttable "github.com/palisade/palisade/internal/util/text/table"
 )
 
 const (
-	maxRows, maxColumns = 50_000, 200 // rows count over all tables of a report
-	maxRowText          = 8 << 10     // bytes of heading and rows that are shown for one address
+	maxRows    = 50_000  // over all tables of a report
+	maxRowText = 8 << 10 // bytes of heading and rows that are shown for one address
 )
 
 var (
@@ -33,23 +35,20 @@ type table struct {
 	otherParty                                     int  // a column such as remote_ip, which leaves open whom the column "ip" means
 }
 
-// nextRow splits off the first row. Unlike encoding/csv, it needs no memory for columns beyond the limit.
+// nextRow splits off the first row. It returns no cells for a row that is too long or has a cell that is not closed properly, and skips
+// the lines that may belong to it: they can be an offender's own text, which must not pass for rows.
 func nextRow(s string, separator byte) (cells []string, rest string) {
-	begin, quoted := 0, false
-	for i := 0; ; i++ {
-		switch end := i == len(s) || s[i] == '\n' && !quoted; {
-		case end || s[i] == separator && !quoted:
-			if len(cells) < maxColumns {
-				cells = append(cells, strings.Trim(s[begin:i], "\" \t\r"))
-			}
-			begin = i + 1
-			if end {
-				return cells, s[min(begin, len(s)):]
-			}
-		case s[i] == '"' && s[begin] == '"':
-			quoted = !quoted
-		}
+	cells, end := texttable.Cut(nil, s[:min(len(s), maxText)], separator) // the limit bounds the memory for cells
+	opens := func(cell string) bool { return strings.HasPrefix(cell, `"`) }
+	switch {
+	case end == maxText:
+		return nil, ""
+	case strings.Count(s[:end], `"`)%2 == 1 && slices.ContainsFunc(cells, opens):
+		_, rest, _ = strings.Cut(s[end:], `"`)
+		_, rest, _ = strings.Cut(rest, "\n")
+		return nil, rest
 	}
+	return cells, strings.TrimPrefix(s[end:], "\n")
 }
 
 // tableWith returns the table that has a line as its heading; nil if the line names no column of addresses.
@@ -58,7 +57,7 @@ func tableWith(line string) *table {
 		if len(line) > maxRowText/2 || strings.IndexByte(line, separator) < 0 {
 			continue
 		}
-		names, _ := nextRow(strings.ToLower(line), separator)
+		names := texttable.Split(nil, strings.ToLower(line), separator)
 		for i := range names {
 			names[i] = notInName.ReplaceAllString(names[i], "")
 		}

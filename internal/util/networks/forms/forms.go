@@ -151,7 +151,7 @@ func (p *parser) other(line, uncommented string) error {
 	if p.begins(line) {
 		return nil
 	}
-	if words := strings.Fields(line); len(words) > 2 && (words[0] == "add" || words[0] == "create") {
+	if words := commandWords(line); words != nil {
 		if p.router {
 			return p.routerOS(line)
 		}
@@ -177,6 +177,17 @@ func (p *parser) other(line, uncommented string) error {
 		return p.unknown(uncommented, mistyped(uncommented) || strings.ContainsAny(uncommented, ".:/<") && !strings.Contains(uncommented, " "))
 	}
 	return p.take(uncommented, e)
+}
+
+// commandWords returns the words of a command of ipset or RouterOS, or nil for any other line.
+func commandWords(line string) []string {
+	if !strings.HasPrefix(line, "add") && !strings.HasPrefix(line, "create") { // saves splitting each row of a large table
+		return nil
+	}
+	if words := strings.Fields(line); len(words) > 2 && (words[0] == "add" || words[0] == "create") {
+		return words
+	}
+	return nil
 }
 
 // parseP2P reads a range that follows a name and a colon. The name may have any characters: "Example, Inc.:192.0.2.0-192.0.2.255".

@@ -1,8 +1,12 @@
 package table
 
 import (
+	"bufio"
+	"encoding/csv"
 	"iter"
+	"slices"
 	"strings"
+	"sync"
 
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -10,82 +14,121 @@ import (
 // Separators are the characters that can separate the cells of a row.
 const Separators = "\t;,|"
 
+// maxRecordBytes limits what encoding/csv reads for one row, because it needs about 50 bytes of memory for each cell.
+const maxRecordBytes = 1 << 20
+
+// Cut appends the trimmed cells of a text's first row to room[:0], and returns where the row ends, before its line break.
+//
+// Only a row that is valid CSV can have several lines. Otherwise one stray quotation mark, in a name that a customer has chosen, would
+// swallow the rows below.
+func Cut(room []string, s string, separator byte) (cells []string, end int) {
+	line, _, _ := strings.Cut(s, "\n")
+	cells = room[:0]
+	if !strings.Contains(line, `"`) { // nearly all rows of large lists, for which encoding/csv would allocate
+		for rest := line; ; {
+			i := strings.IndexByte(rest, separator)
+			if i < 0 {
+				return append(cells, text.Trim(rest)), len(line)
+			}
+			cells, rest = append(cells, text.Trim(rest[:i])), rest[i+1:]
+		}
+	}
+	if cells, end, ok := readRecord(cells, s, separator); ok {
+		return cells, end
+	}
+	return splitInvalid(cells, line, string(rune(separator))), len(line)
+}
+
+// Split returns only the cells of Cut.
+func Split(room []string, row string, separator byte) []string {
+	cells, _ := Cut(room, row, separator)
+	return cells
+}
+
+// RowEnd returns where Cut ends the first row of a text.
+func RowEnd(s string, separator byte) int {
+	if line, _, _ := strings.Cut(s, "\n"); !hasOddQuotes(line) {
+		return len(line)
+	}
+	_, end := Cut(nil, s, separator)
+	return end
+}
+
 // Rows iterates over the rows of a text. Cells in quotation marks can have line breaks.
-func Rows(text string, separator byte) iter.Seq[string] {
+func Rows(s string, separator byte) iter.Seq[string] {
 	return func(yield func(string) bool) {
-		for text != "" {
-			end := RowEnd(text, separator)
-			if !yield(text[:end]) {
+		for s != "" {
+			end := RowEnd(s, separator)
+			if !yield(s[:end]) {
 				return
 			}
-			text = strings.TrimPrefix(text[end:], "\n")
+			s = strings.TrimPrefix(s[end:], "\n")
 		}
 	}
 }
 
-// RowEnd returns where the first row of a text ends: at a line break outside of quotation marks. A quotation mark that is not closed, or
-// that is in the middle of a cell, is an ordinary character.
-func RowEnd(text string, separator byte) int {
-	line := strings.IndexByte(text, '\n')
-	if line < 0 {
-		return len(text)
+// Unquote returns the trimmed content of a cell in quotation marks. Any other cell is only trimmed, and ok is false.
+func Unquote(cell string) (content string, ok bool) {
+	cell = text.Trim(cell)
+	if !strings.HasPrefix(cell, `"`) {
+		return cell, false
 	}
-	for at := 0; ; at++ {
-		at += spaces(text[at:])
-		if strings.HasPrefix(text[at:], `"`) {
-			end := closingQuote(text[at:])
-			if end < 0 {
-				return line
-			}
-			at += end + 1
-			if at += spaces(text[at:]); at < len(text) && text[at] != separator && text[at] != '\n' {
-				return line
-			}
-		}
-		for at < len(text) && text[at] != separator && text[at] != '\n' {
-			at++
-		}
-		if at == len(text) || text[at] == '\n' {
-			return at
-		}
+	var room [1]string
+	if cells, end, ok := readRecord(room[:0], cell, ','); ok && len(cells) == 1 && end == len(cell) {
+		return cells[0], true
 	}
+	return cell, false
 }
 
-func spaces(s string) int { return len(s) - len(strings.TrimLeft(s, " ")) }
-
-// Split appends the cells of a row to room[:0]. A cell can be quoted; two quotation marks inside it stand for one.
-func Split(room []string, line string, separator byte) []string {
-	cells := room[:0]
-	for {
-		line = strings.TrimLeft(line, " ")
-		if strings.HasPrefix(line, `"`) {
-			if end := closingQuote(line); end > 0 {
-				cells = append(cells, text.Trim(strings.ReplaceAll(line[1:end], `""`, `"`)))
-				i := strings.IndexByte(line[end:], separator)
-				if i < 0 {
-					return cells
-				}
-				line = line[end+i+1:]
-				continue
-			}
+// splitInvalid reads a line that encoding/csv refuses, cell by cell. People pad quoted cells with spaces, and WHMCS's reports double the
+// quotation marks of cells that they do not quote, as in `""Example"" Ltd`. LazyQuotes would join the next cells to either.
+func splitInvalid(cells []string, line, separator string) []string {
+	for pieces := strings.Split(line, separator); len(pieces) > 0; {
+		n := 1 // pieces of this cell, which has separators if its closing quotation mark is in a later piece
+		if hasOddQuotes(pieces[0]) {
+			n = 2 + slices.IndexFunc(pieces[1:], hasOddQuotes)
 		}
-		i := strings.IndexByte(line, separator)
-		if i < 0 {
-			return append(cells, text.Trim(line))
+		cell, quoted := Unquote(strings.Join(pieces[:n], separator))
+		if !quoted {
+			cell, n = strings.ReplaceAll(text.Trim(pieces[0]), `""`, `"`), 1
 		}
-		cells, line = append(cells, text.Trim(line[:i])), line[i+1:]
+		cells, pieces = append(cells, cell), pieces[n:]
 	}
+	return cells
 }
 
-func closingQuote(line string) int {
-	for i := 1; i < len(line); i++ {
-		if line[i] != '"' {
-			continue
-		}
-		if i+1 == len(line) || line[i+1] != '"' {
-			return i
-		}
-		i++
+func hasOddQuotes(s string) bool { return strings.Count(s, `"`)%2 == 1 }
+
+// recordReader keeps the buffers of a csv.Reader from one row to the next.
+type recordReader struct {
+	source strings.Reader
+	buffer *bufio.Reader
+	csv    *csv.Reader
+}
+
+var recordReaders = sync.Pool{New: func() any { //nolint:gochecknoglobals // only saves allocations
+	r := &recordReader{buffer: bufio.NewReaderSize(nil, 4<<10)} // large enough that csv.NewReader adds no buffer of its own
+	r.csv = csv.NewReader(r.buffer)
+	r.csv.FieldsPerRecord, r.csv.ReuseRecord = -1, true
+	return r
+}}
+
+// readRecord is Cut for valid CSV. The first line of s must not be empty.
+func readRecord(cells []string, s string, separator byte) (_ []string, end int, ok bool) {
+	r := recordReaders.Get().(*recordReader) //nolint:forcetypeassert // as New has made it
+	defer recordReaders.Put(r)
+	r.source.Reset(s[:min(len(s), maxRecordBytes)])
+	defer r.source.Reset("") // the pool must not keep a large text alive
+	r.buffer.Reset(&r.source)
+	r.csv.Comma, r.csv.TrimLeadingSpace = rune(separator), separator != '\t' // trimming tabs would drop empty cells
+	begin := r.csv.InputOffset()
+	record, err := r.csv.Read()
+	end = int(r.csv.InputOffset() - begin)
+	if err != nil || end == maxRecordBytes {
+		return cells, 0, false
 	}
-	return -1
+	for _, cell := range record {
+		cells = append(cells, text.Trim(cell))
+	}
+	return cells, len(strings.TrimSuffix(s[:end], "\n")), true
 }

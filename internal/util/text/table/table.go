@@ -110,10 +110,9 @@ func (t *Table) TakeHeader() { t.Header, t.Rows = &t.Rows[0], t.Rows[1:] }
 // Cells appends the cells of a row to room[:0].
 func (t *Table) Cells(room []string, r Row) []string {
 	switch line := text.Trim(r.Text); {
-	case t.separator == 0 && line[0] == '"' && closingQuote(line) == len(line)-1:
-		return Split(room, line, '\n')
 	case t.separator == 0:
-		return append(room[:0], line)
+		cell, _ := Unquote(line)
+		return append(room[:0], cell)
 	case t.separator == '|' && len(line) > 1 && line[0] == '|' && line[len(line)-1] == '|':
 		return Split(room, line[1:len(line)-1], '|')
 	}
