@@ -40,8 +40,8 @@ func (e *EncodingError) Error() string {
 func NewReader(r io.Reader) io.Reader { return newReader(r, encoding.UTF8Validator, math.MaxInt) }
 
 // NewLenientReader is like NewReader but keeps bytes that are not UTF-8. It is for comments, and for names that customers choose, which
-// must not make a whole file unreadable. For that reason it refuses zero bytes only in the first two lines. That is enough to refuse UTF-16
-// without a mark, which has one in each line end.
+// must not make a whole file unreadable. For that reason it refuses zero bytes only in the first two lines. That is enough to refuse
+// UTF-16 without a mark, which has one in each line end.
 func NewLenientReader(r io.Reader) io.Reader { return newReader(r, transform.Nop, 2) }
 
 func newReader(r io.Reader, validator transform.Transformer, zeroFreeLines int) io.Reader {
