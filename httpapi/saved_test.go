@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"encoding/json"
 	"errors"
 	"net/http"
 	"strings"
@@ -17,9 +18,17 @@ func TestBodiesAreReadHoweverTheyWereSaved(t *testing.T) {
 		`{"add":{"target":{"prefix":"203.0.113.5"}}}` + "\n"
 	texttest.Case[string]{Sample: sample, Want: texttest.Name + " 203.0.113.5", Read: func(text string) (string, error) {
 		s := newServer(t, newFleet(t))
-		results, _ := bulk(t, s, "", text, 200)
+		res := s.do(t, request{method: http.MethodPost, path: "/v1/blocks/bulk", body: text,
+			header: map[string]string{"Content-Type": "application/jsonl"}})
+		if res.StatusCode != http.StatusOK {
+			return "", errors.New(decode[wire.Problem](t, res, http.StatusUnsupportedMediaType).Detail)
+		}
 		var blocked []string
-		for _, r := range results {
+		for d := json.NewDecoder(res.Body); d.More(); {
+			var r wire.BulkResult
+			if err := d.Decode(&r); err != nil {
+				t.Fatal(err)
+			}
 			if r.Problem != nil {
 				return "", errors.New(r.Problem.Detail)
 			}

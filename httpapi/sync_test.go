@@ -237,6 +237,7 @@ func TestSyncRefusesTheWhole(t *testing.T) {
 	}{
 		{"", "PK\x03\x04rest", 415, "save it as CSV"},
 		{"", "web\n\xc8\xe2\xe0\xed\n", 415, "line 2 is not UTF-8"},
+		{"", "w\x00e\x00b\x00\n\x00", 415, "UTF-16 with a byte-order mark"},
 		{"duration=x", "web", 422, "query.duration"},
 		{"duration=2d&ends_at=2090-01-01T00:00:00Z", "web", 422, "give one of them"},
 		{"kind=limit", "web", 422, "query.kind"},
