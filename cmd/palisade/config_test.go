@@ -282,7 +282,7 @@ func TestConfigComparesSecrets(t *testing.T) {
 	f.exits(cli.ExitOK, "config export", `the URL in line \d+ may have a key.*}\n`)
 
 	f.Set(func() { clear(f.answers) })
-	f.writesNothing(cli.ExitRefused, "config apply FILE", "older version")
+	f.writesNothing(cli.ExitRefused, "config apply FILE", "can't compare secrets")
 }
 
 func TestConfigPruneSparesCustomers(t *testing.T) {
