@@ -18,7 +18,7 @@ func takes[T any](n *kong.Node) bool {
 }
 
 func TestCommandsTakeATerminal(t *testing.T) {
-	checkRule(t, "let Run take a console.Terminal instead of *Globals", map[string]string{
+	checkRule(t, "let Run take a console.Terminal instead of *cli.Globals", map[string]string{
 		"it works on this machine": "agent, boot, check, init, join, recover, restore, uninstall, node bypass, hook libvirt",
 		"it can read standard input": "audit verify, backup show, block bulk, block sync, config apply, config diff, " +
 			"list put, list source, list edit, merge import, user add, user passwd, vm set",
@@ -29,7 +29,7 @@ func TestCommandsTakeATerminal(t *testing.T) {
 
 // Terminal.Get applies --since by itself, but client.Client does not know the flag.
 func TestTypedListsTakeSince(t *testing.T) {
-	checkRule(t, "let Run take a listing, and filter with recent", nil, func(n *kong.Node) bool {
+	checkRule(t, "let Run take a cli.Listing, and filter with cli.Recent", nil, func(n *kong.Node) bool {
 		return n.Tag.Get("list") != "" && takes[*client.Client](n) && !takes[cli.Listing](n)
 	})
 }

@@ -64,7 +64,14 @@ var refused = map[string][]struct{ from, to string }{
 		{"cmd/palisade", "internal/state/objects/shared"},
 		{"cmd/palisade", "httpapi"},
 		{"cmd/palisade", "cluster"},
+		{"cmd/palisade/internal/apicmd", "fsm"},
+		{"cmd/palisade/internal/machine", "cluster"},
 		{"cmd/palisade/internal/uninstall", "enforce/nft"},
+	},
+	"Of the command line's packages": {
+		{"cmd/palisade/internal/cli", "agent"},
+		{"cmd/palisade/internal/apicmd", "cmd/palisade/internal/machine"},
+		{"cmd/palisade/internal/demo", "internal/inventory/incus"},
 	},
 	"App hosts, API clients and deployment": {
 		{"apphost/host", "fsm"},

@@ -50,7 +50,12 @@ var folders = []folder{
 	{"internal/testutil", tests, "helpers for the tests of all packages"},
 	{"deploy/demo", tests, "runs the demo or a test in an emulated VM, on machines that allow no namespaces"},
 
-	{"cmd/palisade", commands, "the main program: the command line, and the list of features"},
+	{"cmd/palisade", commands, "the main program: the root of the command line, and the list of features"},
+	{"cmd/palisade/internal/cli", commands, "what all commands share: global flags, output, exit codes, and the tags of the grammar"},
+	{"cmd/palisade/internal/apicmd", commands, "the commands that only call the API"},
+	{"cmd/palisade/internal/merge", commands, "carries the customers of one fleet over to another, through their APIs"},
+	{"cmd/palisade/internal/machine", commands, "the commands that work on this machine, such as `agent`, `init`, `join` and `restore`"},
+	{"cmd/palisade/internal/demo", commands, "the commands of the demo fleet"},
 	{"cmd/libvirt-hook", commands, "libvirt's hook, as a separate program because that starts faster"},
 
 	{"deploy", deployment, "Debian and RPM packages; files for Ansible, fail2ban, Grafana and Prometheus"},

@@ -88,6 +88,15 @@ var rules = []rule{
 		},
 	},
 	{
+		text:   "Of the command line's packages, only `machine`, `setup` and `uninstall` import the agent, a driver or each other",
+		reason: "all other commands must work on any machine that reaches the API",
+		forbids: func(from, to pkg) bool {
+			const parent = "cmd/palisade/internal"
+			local := []string{parent + "/machine", parent + "/setup", parent + "/uninstall"}
+			return from.isIn(parent) && !from.isIn(local...) && (to.isOf(agent, drivers) || to.isIn(local...))
+		},
+	},
+	{
 		text:   "App hosts, API clients and deployment import only their own layer, API clients and helpers",
 		reason: "they must work on machines without an agent, where there is no replicated state",
 		forbids: func(from, to pkg) bool {

@@ -46,7 +46,7 @@ var (
 	placeInList    = regexp.MustCompile(`\[[0-9]+\]`)
 )
 
-// Rewrite rewrites an error of the API for people who use the command line: with the names of flags, and without places in the HTTP
+// Rewrite words an error of the API for people who use the command line: with the names of flags, and without places in the HTTP
 // request.
 func (names TypedNames) Rewrite(text string) string {
 	return fields.ReplaceAllStringFunc(text, func(found string) string {

@@ -62,7 +62,7 @@ func (s *SinceFilter) Apply(list any) (int, error) {
 	return kept, nil
 }
 
-// Recent is apply for the lists of client.Client, which do not pass through Terminal.Get.
+// Recent is Apply for the lists of client.Client, which do not pass through Terminal.Get.
 func Recent[T any](s *SinceFilter, items iter.Seq2[T, error]) iter.Seq2[T, error] {
 	if s.From.IsZero() {
 		return items

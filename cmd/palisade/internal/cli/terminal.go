@@ -16,7 +16,7 @@ import (
 	"github.com/palisade/palisade/internal/util/console"
 )
 
-// Printf prints to standard output. Text that does not come from this program must go through cell first, or it could add lines.
+// Printf prints to standard output. Text that does not come from this program must go through Cell first, or it could add lines.
 func Printf(t console.Terminal, format string, args ...any) {
 	_ = t.PrintText(fmt.Sprintf(format, args...))
 }

@@ -119,7 +119,7 @@ func BriefTime(t, now time.Time) string {
 	}
 }
 
-// OptionalTime returns a time as localTime does, but "" if it is not set.
+// OptionalTime returns a time as LocalTime does, but "" if it is not set.
 func OptionalTime(t time.Time) string {
 	if t.IsZero() {
 		return ""

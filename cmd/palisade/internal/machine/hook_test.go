@@ -111,7 +111,7 @@ func TestLibvirtHook(t *testing.T) {
 			if got.Operation != tt.asked || tt.asked != "" && (got.Guest != "web" || got.XML != xml) || len(asked) != 0 {
 				t.Errorf("the agent was asked %+v, and %d more times", got, len(asked))
 			}
-			// The command that hookFirst replaces must decide the same. It must print nothing to standard output, because libvirt reads that.
+			// The command that HookFirst replaces must decide the same. It must print nothing to standard output, because libvirt reads that.
 			stderr.Reset()
 			var stdout bytes.Buffer
 			hook := HookLibvirtCmd{Config: config}
