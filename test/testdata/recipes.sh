@@ -45,8 +45,10 @@ use_billing_token() {
 	billing() { palisade --server https://127.0.0.1:18441 --ca ca.pem --token-file billing.token "$@"; }
 	billing block add acct-42 --account --reason unpaid --key invoice-17
 	billing block lift acct-42 --account --reason unpaid --actor token:billing
-	billing exemption add acct-42 --account --reason unpaid --for 7d
-	billing exemption rm acct-42
+	for body in "{\"do_not_block_until\": \"$(date -u -d '+7 days' +%FT%TZ)\"}" '{}'; do
+		curl -sS --noproxy '*' --fail-with-body --cacert ca.pem -H "Authorization: Bearer $(cat billing.token)" \
+			-X PUT https://127.0.0.1:18441/v1/accounts/acct-42 --json "$body"
+	done
 	billing vm set guest1 --owner acct-43
 }
 
