@@ -2,7 +2,7 @@
 # Checks that programs which were written for the last release (test/previous) still work: compares the Go client, the HTTP API, and the
 # lists of commands, flags, config keys and metrics with those of the release. Prints each difference that would break such a program.
 #
-# A Go name, or a line of a list, may change if docs/upgrade.md names it in backquotes. A field is covered by the name of its type.
+# A Go name, a command or a line of a list may change if docs/upgrade.md names it in backquotes. A field is covered by the name of its type.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 . test/goenv.sh
@@ -36,11 +36,24 @@ http_api() {
 		"$source/docs/openapi.json" docs/openapi.json | sed -nE 's/^(error|warning) at .*, in API (.*\[[a-z-]+\])\..*/\2/p'
 }
 
-lists() { # tests compare these lists with the build. So it remains to check that nobody has deleted a line
-	git diff --unified=0 "$release" -- '*/testdata/promised-*.txt' | sed -nE 's/^-([^-].*)/\1: removed/p'
+# Tests compare the lists with the build. So it remains to check that nobody has deleted a line.
+commands=cmd/palisade/testdata/promised-commands.txt
+lists() {
+	git diff --unified=0 "$release" -- '*/testdata/promised-*.txt' ":!$commands" | sed -nE 's/^-([^-].*)/\1: removed/p'
 }
 
-{ go_client | unless_announced; http_api; lists | unless_announced; } > "$work/found"
+commands_and_flags() { sed -nE 's/^palisade //; s/( (ARG|needs|takes|means|from)\b|=VALUE).*//; p' "$1" | sort -u; }
+shown_commands() { # those that are gone although the release's manual tells users to type them. Its glossary only lists spellings
+	local name flag
+	comm -23 <(commands_and_flags "$source/$commands") <(commands_and_flags $commands) | while IFS= read -r name; do
+		flag=$(sed -nE 's/(^|.* )(-.*)/\2/p' <<< "$name")
+		if grep -rqE --include='*.md' --exclude=glossary.md "palisade ${name%"$flag"}(.*[ \`])?$flag(\$|[^a-z-])" "$source/docs" "$source/README.md"; then
+			echo "$name: removed"
+		fi
+	done
+}
+
+{ go_client | unless_announced; http_api; { lists; shown_commands; } | unless_announced; } > "$work/found"
 if [ -s "$work/found" ]; then
 	sort -u "$work/found" | sed "s/^/breaks programs for ${release:0:8}: /"
 	exit 1
