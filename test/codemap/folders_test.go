@@ -185,6 +185,7 @@ var folders = []folder{
 	{"internal/util/console", helpers, "the terminal through which commands call the API and print"},
 	{"internal/util/dnsupdate", helpers, "sends dynamic DNS updates"},
 	{"internal/util/files", helpers, "writes files atomically; reads secrets and certificates"},
+	{"internal/util/ipproto", helpers, "the names of IP protocols"},
 	{"internal/util/jsonstream", helpers, "reads untrusted JSON in bounded memory"},
 	{"internal/util/logs", helpers, "writes the log as text, as JSON or to the journal"},
 	{"internal/util/loop", helpers, "pauses, wake-ups and backoff for goroutines"},

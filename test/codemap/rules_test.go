@@ -146,7 +146,7 @@ var rules = []rule{
 // partOrders lists the parts of large folders in groups. No part imports one of a later group.
 var partOrders = map[string][]string{
 	"enforce/nft/internal": {"nfnetlink", "ruleset", "nftset", "nftrule", "conntrack xdp", "blocklayout listlayout featurelayout"},
-	"feature/apps/internal": {"state", "apitypes registry cli", "imagestore logstore", "live", "assign quota", "placement", "certs",
+	"feature/apps/internal": {"state", "apitypes registry cli", "imagestore logstore", "live", "assign quota", "scheduler", "certs",
 		"metering", "connection"},
 	"feature/move/internal": {"ether retry", "state migrate", "topology", "protocol", "netdev", "linkrules", "cleanup",
 		"homeapi policystep"},
