@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
@@ -142,5 +143,20 @@ func TestAnIndexMatchesEachView(t *testing.T) {
 	}
 	for range 50 {
 		check(views[random.IntN(len(views))])
+	}
+}
+
+func TestAValueOfTheNextFormatWaitsForTheUpgrade(t *testing.T) {
+	kind := newKind(Spec[part]{Formats: []Format[part]{
+		{Since: fsm.Format, Uses: func(p *part) bool { return p.N == 1 }},
+		{Since: fsm.Format + 1, Uses: func(p *part) bool { return p.N == 2 }},
+		{Since: fsm.Format + 1, Uses: func(p *part) bool { return p.N == 3 }, Lost: "threes"},
+	}})
+	state := fsmtest.New(t)
+	state.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format}})
+	for n, wantRefusal := range []bool{false, false, true, false} {
+		if refused := kind.CheckFormat(state.View(), &part{N: n}); (refused != nil) != wantRefusal {
+			t.Errorf("the value %d: got the refusal %v", n, refused)
+		}
 	}
 }
