@@ -204,7 +204,8 @@ func TestWHMCS(t *testing.T) {
 		t.Errorf("the log says %q", log)
 	}
 	f.Apply(fsm.LiftReason{Target: fsm.Target{VM: "vm-1"}, Reason: "abuse"})
-	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: "spam", Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}})
+	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: "spam",
+		Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}})
 	run("vm-1 vm-1 vm-2", "suspend", "web") //nolint:dupword // two blocks of one VM
 	wantText(t, run("vm-1 vm-2", "unsuspend", "web"), "a part of its traffic stays blocked")
 	f.Apply(fsm.LiftReason{Target: fsm.Target{VM: "vm-1"}, Reason: "spam"})

@@ -52,7 +52,7 @@ func (c Card) CountsHeader(d fsm.Direction) bool {
 }
 
 // Unseen returns why rules miss packets of a VM with these interfaces, "" if they see all.
-func Unseen(_ *fsm.View, nics ...fsm.NIC) string {
+func Unseen(nics ...fsm.NIC) string {
 	for _, n := range nics {
 		if why := unseen(n); why != "" {
 			return why
@@ -62,7 +62,7 @@ func Unseen(_ *fsm.View, nics ...fsm.NIC) string {
 }
 
 // Seen reports whether rules see any packet of a VM with these interfaces.
-func Seen(_ *fsm.View, nics []fsm.NIC) bool {
+func Seen(nics []fsm.NIC) bool {
 	return slices.ContainsFunc(nics, func(n fsm.NIC) bool { return unseen(n) == "" && len((&host{}).cardsOf(n)) > 0 })
 }
 

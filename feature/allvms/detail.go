@@ -49,7 +49,7 @@ func detail(ctx context.Context, f api.Fleet, vm *fsm.VM) *blocksOnAll {
 			}
 		}
 		if one.Applies = !protected && len(one.Exceptions) == 0; one.Applies {
-			one.NotInForce = cmp.Or(restrict.Unseen(view, vm.NICs...), vmdevice.Bypass(vm.Devices, b))
+			one.NotInForce = cmp.Or(restrict.Unseen(vm.NICs...), vmdevice.Bypass(vm.Devices, b))
 			if p, passive := view.Passive(vm.Node); passive {
 				one.NotInForce = p.Why()
 			}

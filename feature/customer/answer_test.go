@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -88,7 +87,7 @@ func TestTheStaffSeesWhoHasFixedIt(t *testing.T) {
 	click := fsmtest.PutObject(customers.KindFixed.Name(), "i1", customers.Fixed{Account: "alice", Incident: "i1"}, 0)
 	b.Apply(click)
 	returned := []string{b.Apply(abuse).Block.ID}
-	b.Apply(fsmtest.PutObject(feature.ObjectResponse, "i1", shared.Response{Blocks: returned}, 0))
+	b.Apply(fsmtest.PutObject(shared.ResponseName, "i1", shared.Response{Blocks: returned}, 0))
 	expect("")
 	b.Apply(fsmtest.PutObject(customers.KindFixed.Name(), "i1", customers.Fixed{Account: "alice", Incident: "i1", At: time.Now()}, 0))
 	expect("", returned)

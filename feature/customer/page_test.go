@@ -232,7 +232,7 @@ func TestOneCauseHasOneCardAndOneButton(t *testing.T) {
 	blocks := map[string][]string{}
 	answer := func(id string, trialFrom time.Time) {
 		a := shared.Response{State: "acting", Blocks: blocks[id], Until: closed.EndsAt, TrialFrom: trialFrom}
-		b.Apply(fsmtest.PutObject(feature.ObjectResponse, id, a, 0))
+		b.Apply(fsmtest.PutObject(shared.ResponseName, id, a, 0))
 	}
 	for kind, c := range map[string]*incident.Case{"mail": nil, "report_mail": {Check: incident.Confirmed, To: now}} {
 		i := incident.Incident{VM: "web", Owner: "alice", Kind: kind, Case: c, Began: now, Peak: 240}
@@ -275,13 +275,13 @@ func TestThePagePromisesATrialOnlyWhileThePolicyIsInCharge(t *testing.T) {
 	now := time.Now().UTC().Truncate(time.Second)
 	b.Apply(fsmtest.PutObject(incident.Object, "i1", incident.Incident{VM: "web", Owner: "alice", Kind: "mail", Began: now}, 0))
 	for state, hint := range map[string]string{"acting": watches, "over": watches, "stopped": tells} {
-		b.Apply(fsmtest.PutObject(feature.ObjectResponse, "i1", shared.Response{State: state, OnTrial: true}, 0))
+		b.Apply(fsmtest.PutObject(shared.ResponseName, "i1", shared.Response{State: state, OnTrial: true}, 0))
 		b.shows("alice", hint)
 	}
 	block := b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Reason: "abuse", EndsAt: now.Add(time.Hour)}).Block
 	for state, hint := range map[string]string{"acting": lifts, "over": lifts, "stopped": tells} {
 		a := shared.Response{State: state, Blocks: []string{block.ID}, Until: block.EndsAt, TrialFrom: now}
-		b.Apply(fsmtest.PutObject(feature.ObjectResponse, "i1", a, 0))
+		b.Apply(fsmtest.PutObject(shared.ResponseName, "i1", a, 0))
 		b.shows("alice", hint)
 	}
 }

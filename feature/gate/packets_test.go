@@ -9,11 +9,11 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/testnet"
@@ -184,7 +184,7 @@ func TestAGateGoesOnWhenTheVMHasLeft(t *testing.T) {
 	}
 	for id, vm := range map[string]string{"7": "vm-1", "8": "vm-2"} {
 		data := fmt.Sprintf(`{"vm":%q,"home":{"node":"n1","bridge":"br0"},"away":{"node":"n2"}}`, vm)
-		b.apply(fsm.PutObject{Kind: feature.ObjectLink, ID: id, Data: data})
+		b.apply(fsm.PutObject{Kind: shared.LinkName, ID: id, Data: data})
 	}
 	delete(b.nics, "vm-1")
 	b.reconcile()

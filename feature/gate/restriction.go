@@ -52,7 +52,7 @@ func newGates(clock func() time.Time) *gates {
 		Decide: g.decide, Render: render, Count: g.adapt,
 		Enforces: func(b *fsm.Block) bool { return b.Kind == fsm.Gate },
 		Reads: func(_ *restrict.State, o *fsm.Object) bool {
-			return o.Kind == incident.Object && !incident.IsNote(o) && !incident.IsCaseID(o.ID) || o.Kind == feature.ObjectLink
+			return o.Kind == incident.Object && !incident.IsNote(o) && !incident.IsCaseID(o.ID) || o.Kind == shared.LinkName
 		},
 		Away: func(s *restrict.State) []string { return slices.Collect(maps.Keys(linksFromHere(s))) },
 	})

@@ -130,7 +130,7 @@ func (b *bed) attack(from, count int) {
 func (b *bed) propose(incident, vm, why string) {
 	b.t.Helper()
 	p := shared.Response{VM: vm, Kind: "mail", Policy: "spam", State: proposed, Since: b.now.UTC(), Why: why}
-	b.Apply(fsmtest.PutObject(feature.ObjectResponse, incident, p, 0))
+	b.Apply(fsmtest.PutObject(shared.ResponseName, incident, p, 0))
 }
 
 func (b *bed) incident(i int, peak float64, ended *time.Time) fsm.PutObject {

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
@@ -53,7 +52,7 @@ func TestACustomerIsToldWhatToRemoveAndWhatIsClosed(t *testing.T) {
 	block := b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.In, Ports: []fsm.PortRange{{Protocol: 6, First: 443, Last: 443}}}, Reason: "abuse"}).Block
 	b.Apply(fsmtest.PutObject(incident.Object, "c1", incident.Incident{VM: "web", Owner: "alice", Kind: "report_phishing",
 		Case: &incident.Case{ConfirmedBy: "user:ann"}}, 0))
-	b.Apply(fsmtest.PutObject(feature.ObjectResponse, "c1", shared.Response{Blocks: []string{block.ID}}, 0))
+	b.Apply(fsmtest.PutObject(shared.ResponseName, "c1", shared.Response{Blocks: []string{block.ID}}, 0))
 	b.Apply(fsmtest.PutObject(customers.KindPages.Name(), "c1", customers.Pages{URLs: []string{"https://shop.example/a.(b)\n<c>"}}, 0))
 	end := time.Date(2099, 1, 1, 0, 0, 0, 0, time.UTC)
 	for want, event := range map[string]Occurrence{

@@ -44,7 +44,7 @@ func room(f api.Fleet, kind, id string, limit int) error {
 // checkChannel checks the body of a request. A secret in it may be xxxxx, as the API shows secrets: then the stored secret stays.
 func checkChannel(f api.Fleet, id string, g *Gateway) (object string, err error) {
 	u, err := url.Parse(g.URL)
-	if err != nil || u.Host == "" || channel.ChannelOf(u.Scheme) == "" {
+	if err != nil || u.Host == "" || channel.OfScheme(u.Scheme) == "" {
 		return "", api.RefuseField("body.url", nil,
 			"want a URL with a host: smtp://USER:PASSWORD@HOST for e-mail, or smpp://USER:PASSWORD@HOST, https://HOST/PATH?to={to}&text={text} or gammu://NODE for SMS")
 	}

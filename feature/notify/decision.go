@@ -6,7 +6,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -17,7 +16,7 @@ const proposed = "proposed"
 
 // decisionOf returns an event if the object says that a policy waits for somebody's decision, otherwise nil.
 func decisionOf(view *fsm.View, o *fsm.Object) *Occurrence {
-	if o.Kind != feature.ObjectResponse {
+	if o.Kind != shared.ResponseName {
 		return nil
 	}
 	p, ok := shared.Responses.Decode(o)

@@ -5,7 +5,6 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -33,7 +32,7 @@ func TestAPolicyThatWaitsTellsWhoDecides(t *testing.T) {
 	l := b.leader()
 	l.run(3 * time.Second)
 	expectMessage()
-	o, _ := b.View().Object(feature.ObjectResponse, "20261221-120000-1")
+	o, _ := b.View().Object(shared.ResponseName, "20261221-120000-1")
 	b.Apply(fsm.PutObject{Kind: o.Kind, ID: o.ID, Data: o.Data}) // the same answer is written again
 	l.run(3 * time.Second)
 	b.leader().run(3 * time.Second)
@@ -57,7 +56,7 @@ func TestAMessageSaysWhatAPolicyHasDone(t *testing.T) {
 	b.RunVM("101", "shop", "n1", "192.0.2.7")
 	mail := fsm.AddBlock{Target: fsm.Target{VM: "101"},
 		Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}}
-	b.Apply(fsmtest.PutObject(feature.ObjectResponse, "i1", shared.Response{Policy: "spam", Blocks: []string{b.Apply(mail).Block.ID}}, 0))
+	b.Apply(fsmtest.PutObject(shared.ResponseName, "i1", shared.Response{Policy: "spam", Blocks: []string{b.Apply(mail).Block.ID}}, 0))
 	e := &Occurrence{Type: incidentBegun, Kind: "mail", VM: "101", Incident: "i1"}
 	e.setAnswer(b.View())
 	e.Link = "https://192.0.2.1:8440/incidents/i1"

@@ -8,7 +8,6 @@ import (
 	"strings"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -386,7 +385,7 @@ func (f *finder) changedSince(view *fsm.View, index uint64) (out []*Occurrence) 
 			out = append(out, f.incidentOccurrences(view, o)...)
 		}
 	}
-	kinds := []string{feature.ObjectResponse, customers.KindFixed.Name(), customers.KindFullVolume.Name(), kindMove.Name(), incident.Object}
+	kinds := []string{shared.ResponseName, customers.KindFixed.Name(), customers.KindFullVolume.Name(), kindMove.Name(), incident.Object}
 	for _, kind := range kinds {
 		for o := range view.Objects(kind) {
 			if e := cmp.Or(decisionOf(view, o), fixedOf(view, o), fullVolumeOf(o), moveOf(view, o)); e != nil && o.Revision > index {

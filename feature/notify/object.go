@@ -66,7 +66,7 @@ type sealedRecipient struct {
 // medium returns whether the channel takes e-mail or SMS.
 func (g *Gateway) medium() string {
 	scheme, _, _ := strings.Cut(g.URL, ":")
-	return channel.ChannelOf(scheme)
+	return channel.OfScheme(scheme)
 }
 
 func (g *sealedChannel) url() feature.SecretURL {

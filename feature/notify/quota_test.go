@@ -4,9 +4,9 @@ import (
 	"testing"
 	"time"
 
-	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
@@ -20,7 +20,7 @@ func TestAnAccountAboveItsTrafficIsTold(t *testing.T) {
 	b.leader().run(time.Second)
 	overQuota := incident.Incident{Owner: "acct", Kind: incident.TrafficMonth, Began: b.now.UTC(), Peak: 2001, Ceiling: 2000}
 	b.Apply(fsmtest.PutObject(incident.Object, "20261221-120000-1", overQuota, 0))
-	b.Apply(fsmtest.PutObject(feature.ObjectResponse, "20261221-120000-1", map[string]any{"account": "acct", "kind": overQuota.Kind,
+	b.Apply(fsmtest.PutObject(shared.ResponseName, "20261221-120000-1", map[string]any{"account": "acct", "kind": overQuota.Kind,
 		"policy": "quota", "state": proposed, "since": b.now.UTC()}, 0))
 	b.leader().run(3 * time.Second)
 	got := map[string]bool{}

@@ -73,7 +73,8 @@ func TestExportsImportAsTheyAre(t *testing.T) {
 		"MS-DOS":             {flags: importCmd{Encoding: "cp850"}, file: "ID;Name\n1;\x81", want: "1/ü//"},
 		"needless encoding":  {flags: importCmd{Encoding: "cp1251"}, file: "id,name\n1,A", want: "1/A//"},
 		"a mark overrides":   {flags: importCmd{Encoding: "cp1251"}, file: "\ufeffid,name\n1,Я", want: "1/Я//"},
-		"named UTF-16":       {flags: importCmd{Encoding: "utf-16le"}, file: "i\x00d\x00,\x00n\x00a\x00m\x00e\x00\n\x001\x00,\x00/\x04", want: "1/Я//"},
+		"named UTF-16": {flags: importCmd{Encoding: "utf-16le"},
+			file: "i\x00d\x00,\x00n\x00a\x00m\x00e\x00\n\x001\x00,\x00/\x04", want: "1/Я//"},
 		"Excel's tabs":       {file: "id\tname\n1\t\"\"\"A\"\" B\"\n2\tC\\D\\north\n", want: "1/\"A\" B//\n2/C\\D\\north//"},
 		"line break in tabs": {file: "id\tname\n1\t\"A\nB\"\n2\tC\n", want: "1/A B//\n2/C//"},
 		"hash in a name":     {file: "name,id\n#1 Hosting,1\n# a comment\n", want: "1/#1 Hosting//"},
@@ -137,7 +138,8 @@ func TestImportReadsEveryFormOfATable(t *testing.T) {
 	variants, want := texttest.Table(rows), "1/"+rows[1][1]+"/a@example.net/\n2/"+texttest.Name+"//"
 	for _, v := range append(variants, texttest.Saved(variants[0].Text)...) {
 		got := imported(importCmd{}, v.Text)
-		if refused := v.Cause != "" && (strings.Contains(got, "--encoding") || strings.Contains(got, "byte-order mark")); got != want && !refused {
+		refused := v.Cause != "" && (strings.Contains(got, "--encoding") || strings.Contains(got, "byte-order mark"))
+		if got != want && !refused {
 			t.Errorf("%s gives %q", v.Name, got)
 		}
 	}

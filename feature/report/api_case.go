@@ -75,7 +75,7 @@ func confirmCase(ctx context.Context, f api.Fleet, in *confirmInput) (*feature.O
 		if correction.URLs == nil {
 			return c.put(), nil
 		}
-		pages, err := chosenPages(view, c, correction.URLs)
+		pages, err := chosenPages(c, correction.URLs)
 		return fsm.Batch{Atomic: true, Ops: []fsm.Op{customers.KindPages.Put(c.id, pages, nil), c.put()}}, err
 	})
 }
@@ -101,7 +101,7 @@ func correctKind(view *fsm.View, c *storedCase, kind string) error {
 	return nil
 }
 
-func chosenPages(view *fsm.View, c *storedCase, urls []string) (customers.Pages, error) {
+func chosenPages(c *storedCase, urls []string) (customers.Pages, error) {
 	pages := customers.Pages{Chosen: true}
 	if isUrgentCase(c.Kind) && len(urls) > 0 {
 		return pages, api.Refuse(wire.CodeConflict, "a case of child abuse has no URLs, because its customer is not notified")

@@ -166,7 +166,7 @@ func TestACleanServerGetsItsCaseClosed(t *testing.T) {
 			}
 			b.connects("vm-9", time.Now(), c.rate)
 			if c.blocked {
-				b.Apply(fsmtest.PutObject(feature.ObjectResponse, r.Case, shared.Response{Blocks: []string{"b1"}}, 0))
+				b.Apply(fsmtest.PutObject(shared.ResponseName, r.Case, shared.Response{Blocks: []string{"b1"}}, 0))
 			} else {
 				b.Apply(fsmtest.PutObject(customers.KindFixed.Name(), r.Case, customers.Fixed{At: time.Now()}, 0))
 			}

@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
@@ -356,7 +357,7 @@ func TestTheHomeNodeDiscardsToo(t *testing.T) {
 		fleet.RunVM("vm-1", "web", "n1", "192.0.2.7")
 		fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: fsm.Gate}})
 		link := feature.Link{VM: "vm-1", Home: feature.LinkEnd{Node: "home"}, Away: feature.LinkEnd{Node: "n1"}}
-		fleet.Apply(fsmtest.PutObject(feature.ObjectLink, "7", link, 0))
+		fleet.Apply(fsmtest.PutObject(shared.LinkName, "7", link, 0))
 		node := func(id string, rate float64) *detector {
 			return newDetector(featuretest.Node(fleet, feature.Node{ID: id,
 				Extras: feature.Extras{feature.Evidence{Discarded: func(context.Context, string) ([]feature.Discarded, error) {

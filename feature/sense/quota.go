@@ -99,7 +99,7 @@ func inLedger(view *fsm.View) func(vm string) bool {
 	counting := usage.Wanted(view)
 	return func(id string) bool {
 		vm, known := view.VM(id)
-		return counting && (!known || restrict.Seen(view, vm.NICs))
+		return counting && (!known || restrict.Seen(vm.NICs))
 	}
 }
 

@@ -9,8 +9,6 @@ import (
 )
 
 func TestACopyOfABlockHasAllFields(t *testing.T) {
-	state := fsmtest.New(t)
-	state.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format}})
-	copyOf := func(b *fsm.Block) fsm.AddBlock { return copied(state.View(), b, "2", time.Now()) }
-	fsmtest.CheckBlockCopy(t, copyOf, "Holder", "NewOnly") // only blocks on prefixes or lists have these
+	copyOf := func(b *fsm.Block) fsm.AddBlock { return copied(b, "2", time.Now()) }
+	fsmtest.CheckBlockCopy(t, copyOf, "Holder") // only blocks on prefixes have one
 }

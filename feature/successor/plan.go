@@ -136,7 +136,7 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 		done.Blocks = append(slices.Clone(f.Blocks), b.ID)
 		// The patch changes nothing. It is refused if somebody has lifted or changed the block since, and the whole step with it.
 		unchanged := fsm.PatchBlock{ID: b.ID, IfRevision: b.Revision}
-		return &step{actor: b.Actor, instead: instead, ops: []fsm.Op{unchanged, copied(p.view, b, heir.ID, p.now), put(done)}}
+		return &step{actor: b.Actor, instead: instead, ops: []fsm.Op{unchanged, copied(b, heir.ID, p.now), put(done)}}
 	}
 	if runs(gone) && f.By == "" { // the migration may still fail, so the source keeps its settings
 		return nil
@@ -183,7 +183,7 @@ func (p *planner) lapses(gone *fsm.VM, f former) bool {
 
 // copied returns the op that puts a copy of a block on another VM. The caller proposes it in the name of the block's actor, who can then
 // lift it as his own.
-func copied(view *fsm.View, b *fsm.Block, vm string, now time.Time) fsm.AddBlock {
+func copied(b *fsm.Block, vm string, now time.Time) fsm.AddBlock {
 	op := fsm.AddBlock{
 		Target: fsm.Target{VM: vm}, Terms: b.Terms, Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote, EndsAt: b.EndsAt,
 		Override: b.Override, MailCustomer: b.MailCustomer,

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/upstream/speaker"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/util/supervise"
 )
 
@@ -118,7 +119,7 @@ func (k *announcer) follow(ctx context.Context, s *speaker.Speaker) {
 
 func concerns(e *fsm.Event) bool {
 	if e.Object != nil {
-		return slices.Contains([]string{kindMark.Name(), kindLimit.Name(), feature.ObjectResponse, fsm.ObjectPassive}, e.Object.Kind)
+		return slices.Contains([]string{kindMark.Name(), kindLimit.Name(), shared.ResponseName, fsm.ObjectPassive}, e.Object.Kind)
 	}
 	return e.Block != nil && (e.Block.State.Over() || e.Block.Override != nil)
 }

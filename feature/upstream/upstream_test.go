@@ -22,6 +22,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/wait"
@@ -279,7 +280,7 @@ func TestAPolicyAnnouncesTheAttackedAddress(t *testing.T) {
 	}
 	inForce := func(id, vm, parameter string) {
 		steps := []feature.StepInForce{{Kind: stepKind, Parameter: parameter}}
-		f.Apply(fsmtest.PutObject(feature.ObjectResponse, id, map[string]any{"vm": vm, "in_force": steps}, 0))
+		f.Apply(fsmtest.PutObject(shared.ResponseName, id, map[string]any{"vm": vm, "in_force": steps}, 0))
 	}
 	want := func(what, want string) {
 		t.Helper()
@@ -306,7 +307,7 @@ func TestAPolicyAnnouncesTheAttackedAddress(t *testing.T) {
 	want("another VM has a single address", "203.0.113.8/32, 203.0.113.9/32 udp")
 	put("i2", "udp_flood", "vm-2", &incident.Summary{})
 	want("its node could not look at the packets", "203.0.113.8/32, 203.0.113.9/32 udp")
-	f.Apply(fsmtest.PutObject(feature.ObjectResponse, "i1", map[string]any{"vm": "vm-1"}, 0))
+	f.Apply(fsmtest.PutObject(shared.ResponseName, "i1", map[string]any{"vm": "vm-1"}, 0))
 	want("after the end of the first", "203.0.113.9/32 udp")
 
 	k := &announcer{node: f.node}

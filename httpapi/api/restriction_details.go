@@ -72,7 +72,7 @@ func stateUnder(view *fsm.View, onAll []causes.Cause) wire.Verdict {
 			case !causes.Runs(vm):
 			case passive:
 				state = wire.VerdictNotEnforced
-			case restrict.Unseen(view, vm.NICs...) != "", vmdevice.Bypass(vm.Devices, c.Block) != "":
+			case restrict.Unseen(vm.NICs...) != "", vmdevice.Bypass(vm.Devices, c.Block) != "":
 				state = wire.VerdictUncertain
 			default:
 				return wire.VerdictRestricted

@@ -324,7 +324,7 @@ type Counts struct {
 	Guards        int `json:"guards" doc:"Prefixes and VMs that people have protected against blocks"`
 
 	VMsArchived       int `json:"vms_archived,omitempty" doc:"Deleted VMs. They are not in vms, and their blocks are not in active_blocks and pending_blocks"`
-	VMsGoneExpiring   int `json:"vms_gone_expiring,omitempty" doc:"Gone VMs that will be removed with their settings after forget_vms_after"`
+	VMsGoneExpiring   int `json:"vms_gone_expiring,omitempty" doc:"Always absent: gone VMs keep their settings in the archive"`
 	VMsGoneKept       int `json:"vms_gone_kept,omitempty" doc:"Gone VMs whose settings are kept for their return"`
 	VMsWithoutAddress int `json:"vms_without_address,omitempty" doc:"VMs without a known address, except those that are gone"`
 	VMsWithoutOwner   int `json:"vms_without_owner,omitempty" doc:"VMs without an owner, except those that are gone"`

@@ -23,6 +23,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/node/links"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/testnet"
@@ -120,7 +121,7 @@ func (n *restrictingNode) impose(pairs cards.Pairs) {
 			cards.PublicLimit:  fsm.AddBlock{Target: fsm.Target{VM: vm}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: rate, PublicOnly: true}},
 			cards.Gate:         fsm.AddBlock{Target: fsm.Target{VM: vm}, Terms: fsm.Terms{Kind: fsm.Gate, Rate: rate}},
 			cards.AntiSpoofing: fsm.DeclareVM{ID: vm, SourceGuard: fsm.SourceOn},
-			cards.Attackers: fsmtest.PutObject(feature.ObjectResponse, vm, response.Response{VM: vm, InForce: []feature.StepInForce{
+			cards.Attackers: fsmtest.PutObject(shared.ResponseName, vm, response.Response{VM: vm, InForce: []feature.StepInForce{
 				{Kind: "sources", Parameter: remote[0].String()}, {Kind: "sources", Parameter: remote[1].String()},
 			}}, 0),
 		}[p.Name]

@@ -5,9 +5,6 @@ import (
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
-// ObjectLink is the kind of the objects that describe links between a VM and its home segment. feature/move writes them.
-const ObjectLink = shared.LinkName
-
 // Link has the fields of a link that other features read. A VM has one while it runs on a node outside its home segment.
 type Link struct {
 	VM   string  `json:"vm"`

@@ -22,9 +22,6 @@ type Step struct {
 	Take func(ctx context.Context, incident, vm, parameter string) error
 }
 
-// ObjectResponse is the kind of the objects that say what policies do about incidents. feature/response writes them.
-const ObjectResponse = shared.ResponseName
-
 // StepInForce is a step that a policy has taken for a VM.
 type StepInForce struct {
 	Kind      string `json:"kind"`

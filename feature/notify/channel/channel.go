@@ -40,8 +40,8 @@ const (
 	Chat    = "chat"
 )
 
-// ChannelOf returns the channel of gateways whose URLs have this scheme, or "" if there are none.
-func ChannelOf(scheme string) string {
+// OfScheme returns the channel of gateways whose URLs have this scheme, or "" if there are none.
+func OfScheme(scheme string) string {
 	switch scheme {
 	case "smtp", "smtps", "smtp+plain":
 		return Email

@@ -1,6 +1,7 @@
 // Package ipproto has the names by which the API and the command line call IP protocols.
 package ipproto
 
+//nolint:gochecknoglobals // a constant table
 var numbers = map[string]uint8{"icmp": 1, "tcp": 6, "udp": 17, "gre": 47, "esp": 50, "icmpv6": 58, "sctp": 132}
 
 // Number returns the number of the protocol with a name.

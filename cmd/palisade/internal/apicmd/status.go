@@ -104,9 +104,6 @@ func printStatus(t console.Terminal, s *fullStatus) error {
 	if n.VMsGoneKept > 0 {
 		cli.Printf(t, "gone      the settings of %s are kept in case of a return\n", cli.Count(n.VMsGoneKept, "VM"))
 	}
-	if n.VMsGoneExpiring > 0 {
-		cli.Printf(t, "gone      the settings of %s will be removed when forget-vms-after has passed\n", cli.Count(n.VMsGoneExpiring, "VM"))
-	}
 	if len(s.NeededBy) > 0 {
 		cli.Printf(t, "needed by %s\n", neededText(s.NeededBy))
 	}

@@ -8,7 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"io/fs" //nolint:depguard // to give it back, see main
+	"io/fs"
 	"net"
 	"net/http"
 	"os"

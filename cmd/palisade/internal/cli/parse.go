@@ -9,7 +9,7 @@ import (
 
 	"github.com/alecthomas/kong"
 
-	"github.com/palisade/palisade/cmd/palisade/internal/help" //nolint:depguard // to give it back, see main
+	"github.com/palisade/palisade/cmd/palisade/internal/help"
 )
 
 // ParserOptions returns the options that give all commands the same grammar and help. They must follow kong.Name, because

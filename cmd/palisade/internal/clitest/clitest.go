@@ -10,12 +10,11 @@ import (
 	"testing"
 )
 
-// ServeSocket starts an HTTP server for a handler on a Unix socket. It returns the path of the socket; the server stops with the test.
 // ServeSocket serves a handler on a Unix socket until the test ends, and returns the socket's path.
 func ServeSocket(t *testing.T, h http.HandlerFunc) string {
 	t.Helper()
 	socket := filepath.Join(t.TempDir(), "s")
-	l, err := net.Listen("unix", socket)
+	l, err := new(net.ListenConfig).Listen(t.Context(), "unix", socket)
 	if err != nil {
 		t.Fatal(err)
 	}

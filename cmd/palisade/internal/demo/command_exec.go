@@ -36,7 +36,7 @@ type demoVisitCmd struct {
 	Servers []netip.Addr `arg:""`
 }
 
-func (c *demoVisitCmd) Run(ctx context.Context) error { //nolint:unparam // kong needs this signature
+func (c *demoVisitCmd) Run(ctx context.Context) error {
 	Visit(ctx, c.Servers)
 	return nil
 }

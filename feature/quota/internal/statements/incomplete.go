@@ -83,7 +83,7 @@ func (l *Losses) mayHaveLost(p bill.Period) bool {
 
 // Uncounted says why the present traffic of a VM is missing, "" if it is not.
 func (l *Losses) Uncounted(vm *fsm.VM) string {
-	why := restrict.Unseen(l.view, vm.NICs...)
+	why := restrict.Unseen(vm.NICs...)
 	if p, passive := l.view.Passive(vm.Node); passive {
 		why = p.Why()
 	}
