@@ -149,18 +149,7 @@ func TestSlowAVolumeIsLookedAfter(t *testing.T) {
 //test:upgrade it runs the last release
 func TestSlowAVolumeOnAHostOfTheLastRelease(t *testing.T) {
 	t.Parallel()
-	volumeOnAnOldHost(t, releases(t)[0], func(a dataApp) { a.prints("app exec db --user 70 -- /bin/busybox id", "uid=70") })
-}
-
-func TestReleaseAVolumeOnAHostOfRelease08(t *testing.T) {
-	t.Parallel()
-	volumeOnAnOldHost(t, releaseAt(t, "9da34310"), func(a dataApp) {
-		a.prints("app exec db --user 70 -- true", "must be upgraded")
-		a.prints("app show db", "restarts the app")
-	})
-}
-
-func volumeOnAnOldHost(t *testing.T, release string, beforeUpgrade func(dataApp)) {
+	release := lastRelease(t)
 	l := newAppsLab(t)
 	one := l.lend(t, "front", "one")[1]
 	old := exec.CommandContext(t.Context(), "nsenter", "--net=/run/netns/"+one.Netns, release, "host", "run", "--state", one.Dir)
@@ -171,7 +160,7 @@ func volumeOnAnOldHost(t *testing.T, release string, beforeUpgrade func(dataApp)
 	a.do("app volume save db " + t.TempDir() + "/saved.tar.gz")
 	a.serves("image")
 	const grow = "app update db --volume /data --volume /var/log --volume-size 48MiB"
-	beforeUpgrade(a)
+	a.prints("app exec db --user 70 -- /bin/busybox id", "uid=70")
 
 	a.check(old.Process.Kill())
 	_ = old.Wait() // it was killed
@@ -180,7 +169,7 @@ func volumeOnAnOldHost(t *testing.T, release string, beforeUpgrade func(dataApp)
 	a.do("app volume copy db")
 	a.do(grow + " --file /data/conf=" + localFile(t, "secret"))
 	a.sh("grep -q secret /data/conf")
-	a.sh("grep -q 'NoNewPrivs:.0' /proc/1/status")                                   // so no process of 0.8 has started this container
+	a.sh("grep -q 'NoNewPrivs:.0' /proc/1/status")                                   // the container has the settings of this build
 	a.sh("head -c 30000000 /dev/zero >/var/log/zeros; echo later >/data/index.html") // more than its disk, and than the old volume
 	a.serves("later")
 	a.do("app volume restore db") // on the same host

@@ -21,7 +21,7 @@ import (
 //test:upgrade it runs the last release
 func TestBillsSurviveADowngradeAndDamage(t *testing.T) {
 	t.Parallel()
-	old := releases(t)[0]
+	old := lastRelease(t)
 	b := &billedFleet{
 		lab: newLab(t, fleet.Options{GuestsPerNode: 1, Binary: old}), t: t, random: rand.New(rand.NewPCG(*billsSeed, 0)),
 		received: map[string]int64{},

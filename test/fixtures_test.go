@@ -378,6 +378,8 @@ func openFixtureData(t *testing.T, dir string) (*fsm.Store, string) {
 	return offline.State, data
 }
 
+const fixturePassphrase = "palisade test fixture"
+
 // restoreFixtureBackup returns the backup of a fixture, and a new data directory with its files.
 func restoreFixtureBackup(t *testing.T, dir string) (*backup.Content, string) {
 	t.Helper()
@@ -386,7 +388,7 @@ func restoreFixtureBackup(t *testing.T, dir string) (*backup.Content, string) {
 		t.Fatal(err)
 	}
 	defer file.Close()
-	key, err := backup.FromPassphrase([]byte("palisade test fixture"))
+	key, err := backup.FromPassphrase([]byte(fixturePassphrase))
 	if err != nil {
 		t.Fatal(err)
 	}

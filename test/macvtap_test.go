@@ -200,15 +200,13 @@ func TestSlowABlockedGuestOnMacvtap(t *testing.T) {
 	})
 }
 
-// TestReleaseAnUpgradeWithAGuestOnMacvtap upgrades a node from the release before last and goes back. The rules for macvtap differ between
-// the releases, and each must take over those of the other: no frame of a blocked guest leaves, and blocks that the other one made can be
-// lifted.
-func TestReleaseAnUpgradeWithAGuestOnMacvtap(t *testing.T) {
+// TestAnUpgradeFromTheLastReleaseWithAGuestOnMacvtap upgrades a node and goes back. Each build must take over the other's rules for
+// macvtap: no frame of a blocked guest leaves, and blocks that the other one made can be lifted.
+//
+//test:upgrade it runs the last release
+func TestAnUpgradeFromTheLastReleaseWithAGuestOnMacvtap(t *testing.T) {
 	t.Parallel()
-	upgradeWithMacvtap(t, releases(t)[0])
-}
-
-func upgradeWithMacvtap(t *testing.T, old string) {
+	old := lastRelease(t)
 	const node = "node-1"
 	b, err := shared.Binaries()
 	if err != nil {
@@ -240,10 +238,4 @@ func upgradeWithMacvtap(t *testing.T, old string) {
 			return nil
 		})
 	}
-}
-
-//test:upgrade it runs the last release
-func TestAnUpgradeFromTheLastReleaseWithAGuestOnMacvtap(t *testing.T) {
-	t.Parallel()
-	upgradeWithMacvtap(t, releases(t)[0])
 }

@@ -72,7 +72,7 @@ func TestEveryRestrictionSurvivesAnUpgradeAndBack(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	old := releases(t)[0]
+	old := lastRelease(t)
 	b := newRestrictionBed(t, fleet.Options{Nodes: 1, Binary: old})
 	b.impose(t)
 	eventuallyMeasures(t, "with the last release", b.pairs.Restricted)

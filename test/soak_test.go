@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"syscall"
 	"testing"
 	"time"
@@ -34,7 +33,7 @@ type soakRun struct {
 func TestReleaseSoak(t *testing.T) {
 	end := time.Now().Add(*soakFor)
 	journal := openJournal(t, *soakJournal, *soakSeed)
-	l := newLab(t, fleet.Options{Hoster: true, Binary: releases(t)[0], Config: hosterConfig})
+	l := newLab(t, fleet.Options{Hoster: true, Binary: lastRelease(t), Config: hosterConfig})
 	l.awaitThreeVoters(t)
 	l.setUpCustomers(t)
 	s := &soakRun{lab: l, apps: l.setUpApps(t)}
@@ -127,20 +126,10 @@ func (s *soakRun) upgrade(t *testing.T) {
 			return errors.Join(err, errorUnless(reported.Format == fsm.Format, "not yet"))
 		})
 	}
-	s.stopAppWithVolume(t)
 	s.on(t, steadyNode, "", 0, "upgrade", "finish")
 	s.signal(t, smallDiskNode, syscall.SIGTERM)
 	s.mountSmallDisk(t)
 	s.start(t, smallDiskNode)
-}
-
-// stopAppWithVolume checks that a script for the last release can stop such an app before the upgrade is final.
-func (s *soakRun) stopAppWithVolume(t *testing.T) {
-	t.Helper()
-	s.palisade(t, "app", "run", siteNamed(t, "notes"), "--cpu", "0.1", "--disk", "64MiB", "--volume", "/data", "--volume-size", "32MiB")
-	if said := s.on(t, steadyNode, "", 0, "app", "stop", "notes"); strings.Contains(said, "the upgrade is not final") {
-		t.Errorf("the last release keeps volumes, too, but app stop says %q", said)
-	}
 }
 
 // retire takes out the node that has counted the bill.

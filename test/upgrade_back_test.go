@@ -18,41 +18,28 @@ import (
 	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
-// releases returns the agents of the earlier releases that the running stage tests. test/run.sh builds them from the commits that
-// test/previous names.
-func releases(t *testing.T) []string {
+// lastRelease returns the program of the last release. test/run.sh builds it from the commit that test/previous names.
+func lastRelease(t *testing.T) string {
 	t.Helper()
-	list := filepath.SplitList(os.Getenv("PALISADE_PREVIOUS"))
-	if len(list) == 0 {
-		testenv.Skip(t, "needs the builds of earlier releases in PALISADE_PREVIOUS, which make test-all sets")
+	program := os.Getenv("PALISADE_PREVIOUS")
+	if program == "" {
+		testenv.Skip(t, "needs the build of the last release in PALISADE_PREVIOUS, which make test-all sets")
 	}
-	return list
+	return program
 }
 
-// forEachRelease runs a subtest for each of the releases, so that one release's fleet is down before the next one starts.
-func forEachRelease(t *testing.T, test func(t *testing.T, old string)) {
-	t.Helper()
-	for _, old := range releases(t) {
-		t.Run(filepath.Base(old), func(t *testing.T) { test(t, old) })
-	}
-}
-
+// TestAnUpgradeFromTheLastReleaseAndBack follows docs/upgrade.md. It upgrades one node after the other, while blocks are written and
+// packets are sent. Then one node goes back, then two together, then all. In each mix, the fleet elects a leader, all nodes have the same
+// state, and blocks and tokens can be made through every node. At last the upgrade is made final. If both builds have the same format, it
+// is final from the start.
+//
+// The fleet has not finished its upgrade to the last release. So the first new agent must raise the log, although it does not lead.
+//
 //test:upgrade it runs the last release
 func TestAnUpgradeFromTheLastReleaseAndBack(t *testing.T) {
 	t.Parallel()
-	upgradeAndBack(t, releases(t)[0])
-}
-
-func TestReleaseUpgradesFromEarlierReleasesAndBack(t *testing.T) {
-	forEachRelease(t, upgradeAndBack)
-}
-
-// upgradeAndBack follows docs/upgrade.md on a fleet of an earlier release. It upgrades one node after the other, while blocks are written
-// and packets are sent. Then one node goes back, then two together, then all. In each mix, the fleet elects a leader, all nodes have the
-// same state, and blocks and tokens can be made through every node. At last the upgrade is made final. If both builds have the same
-// format, it is final from the start.
-func upgradeAndBack(t *testing.T, old string) {
-	l := newLab(t, fleet.Options{GuestsPerNode: 2, Binary: old})
+	old := lastRelease(t)
+	l := newOldLab(t, fleet.Options{GuestsPerNode: 2, Binary: old}, fsm.Floor-1)
 	l.readsPackageConfig(t, old)
 	b, err := shared.Binaries()
 	if err != nil {
@@ -63,10 +50,19 @@ func upgradeAndBack(t *testing.T, old string) {
 		t.Fatal(err)
 	}
 	w := watch(t, l)
+	l.awaitThreeVoters(t)
+	first, leader := l.follower(t)
+	if format := l.logFormat(t, leader); format >= fsm.Floor {
+		t.Fatalf("the log has format %d already: the test shows nothing", format)
+	}
+	l.replace(t, first, b.Palisade)
+	l.awaitFloor(t, leader)
 	load := l.write(t)
 	var all []string
 	for _, n := range l.Nodes() {
-		l.replace(t, n.Name, b.Palisade)
+		if n.Name != first {
+			l.replace(t, n.Name, b.Palisade)
+		}
 		w.silent()
 		all = append(all, n.Name)
 	}

@@ -38,7 +38,7 @@ type payer struct {
 //test:long it restarts the agents six times, and counts packets after each of 50 reports
 func TestSlowNoPaymentIsLostInAnUpgrade(t *testing.T) {
 	t.Parallel()
-	old := releases(t)[0]
+	old := lastRelease(t)
 	l := newLab(t, fleet.Options{Binary: old})
 	b, err := shared.Binaries()
 	if err != nil {
