@@ -80,7 +80,7 @@ func TestSlowChangesNeverTakeAnAppDown(t *testing.T) {
 			l := newAppsLab(t)
 			l.lend(t, "front")
 			l.lendWith(t, []string{"--memory", hosts.memory}, "one", "two")
-			address := l.palisade(t, "app", "run", writeMoodySite(t), "--backs", "2", "--cpu", "0.2", "--disk", "64MiB", "--env", "LABEL=first")
+			address := l.palisade(t, "app", "run", writeMoodySite(t), "--app-hosts", "2", "--cpu", "0.2", "--disk", "64MiB", "--env", "LABEL=first")
 			l.awaitBacks(t, "shop", 2)
 			v := &visitors{l: l.lab, url: strings.TrimSpace(address)}
 			defer v.start(t, 50*time.Millisecond)()

@@ -52,7 +52,7 @@ func (l *lab) customer(t *testing.T, account, listener string) func(args ...stri
 	t.Helper()
 	l.palisade(t, "app", "quota", account, "--apps", "1", "--cpu", "1", "--memory", "1GiB", "--disk", "1GiB")
 	token := filepath.Join(t.TempDir(), "token")
-	if err := os.WriteFile(token, []byte(l.palisade(t, "customer", "token", "create", account)), 0o600); err != nil {
+	if err := os.WriteFile(token, []byte(l.palisade(t, "account", "token", "create", account)), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	return func(args ...string) (string, error) {
@@ -109,8 +109,8 @@ func TestSlowACustomerRunsAShopWithHisOwnDatabase(t *testing.T) {
 	listener := "https://" + l.Nodes()[1].Addresses[0] + ":8443"
 	ann, bob := l.customer(t, "ann", listener), l.customer(t, "bob", listener)
 	migration := func(sql string) string { return "/usr/bin/php -c /php.ini /migrate.php '" + sql + "'" }
-	out, err := ann("app", "run", image, "--backs", "2", "--cpu", "0.3", "--memory", "128MiB", "--disk", "64MiB",
-		"--link", "db="+vm.Name+":3306", "--link", "db="+vm.Name+":3307", "--before", migration("CREATE TABLE orders (id SERIAL)"))
+	out, err := ann("app", "run", image, "--app-hosts", "2", "--cpu", "0.3", "--memory", "128MiB", "--disk", "64MiB",
+		"--connect", "db="+vm.Name+":3306", "--connect", "db="+vm.Name+":3307", "--before", migration("CREATE TABLE orders (id SERIAL)"))
 	if err != nil {
 		t.Fatalf("%v: %s", err, out)
 	}
@@ -150,7 +150,7 @@ func TestSlowACustomerRunsAShopWithHisOwnDatabase(t *testing.T) {
 		"there is no app": {"app", "logs", "shop"},
 		"their own apps":  {"status"},
 		"is taken":        {"app", "run", image},
-		"is not a VM of":  {"app", "link", "other", vm.Name + ":3306"},
+		"is not a VM of":  {"app", "connect", "other", vm.Name + ":3306"},
 		"SQLSTATE[HY000] [2002]": {"app", "task", "other", "--", "/usr/bin/php", "-c", "/php.ini", "/migrate.php",
 			"DELETE FROM orders", "10.64.1.240"},
 	} {
@@ -158,7 +158,7 @@ func TestSlowACustomerRunsAShopWithHisOwnDatabase(t *testing.T) {
 			t.Errorf("bob's %q: %v, %s", args, err, out)
 		}
 	}
-	if out, err := bob("app", "scale", "other", "--backs", "3"); err != nil || !strings.Contains(out, "too few app hosts") {
+	if out, err := bob("app", "scale", "other", "--app-hosts", "3"); err != nil || !strings.Contains(out, "too few app hosts") {
 		t.Errorf("three copies on two hosts: %v, %s", err, out)
 	}
 	order("after bob has tried")

@@ -115,7 +115,7 @@ func TestSlowAppsGoOnThroughFaults(t *testing.T) {
 	if err := fleet.WriteSite(site); err != nil {
 		t.Fatal(err)
 	}
-	addresses := strings.Fields(l.palisade(t, "app", "run", site, "--fronts", "2", "--backs", "2", "--env", "GREETING=hello"))
+	addresses := strings.Fields(l.palisade(t, "app", "run", site, "--entry-hosts", "2", "--app-hosts", "2", "--env", "GREETING=hello"))
 	l.Eventually(t, "both copies run, behind two fronts", func() error {
 		var status struct{ Addresses []string }
 		if err := json.Unmarshal([]byte(l.palisade(t, "app", "show", "shop", "-o", "json")), &status); err != nil {

@@ -81,9 +81,9 @@ func TestSlowAnAppReachesOnlyItsOwnVMs(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	l.palisade(t, "app", "link", "alice", "db=alice-web@192.168.0.10:5432")
-	l.palisade(t, "app", "link", "bob", "db=bob-web@192.168.0.10:5432")
-	l.palisade(t, "app", "link", "dave", "nat-b:5432")
+	l.palisade(t, "app", "connect", "alice", "db=alice-web@192.168.0.10:5432")
+	l.palisade(t, "app", "connect", "bob", "db=bob-web@192.168.0.10:5432")
+	l.palisade(t, "app", "connect", "dave", "nat-b:5432")
 	must(gets("alice", "db:5432/", "alice-web"))
 	must(gets("bob", "db:5432/", "bob-web"))
 	must(gets("dave", "nat-b:5432/", "nat-b"))

@@ -79,7 +79,7 @@ func TestAnAppRunsOnMachinesOfOthers(t *testing.T) {
 
 	const config = "password=\xff\x00\r\n"
 	begin := time.Now()
-	address := strings.TrimSpace(palisade("app", "run", site, "--backs", "2", "--env", "GREETING=hello",
+	address := strings.TrimSpace(palisade("app", "run", site, "--app-hosts", "2", "--env", "GREETING=hello",
 		"--file", "/etc/shop.conf="+localFile(t, config)))
 	t.Logf("from app run to its address %s: %v", address, time.Since(begin))
 	visit := func() (string, error) {

@@ -75,10 +75,10 @@ func deployOverOthers(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 // linkApp links the app of a guest's owner to the guest's private address, which another customer has too. That one's app is refused.
 func linkApp(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 	for _, app := range appOwners {
-		_, err := l.Palisade(t.Context(), "app", "link", app, "db="+g.VM+"@"+g.Cards[0].Address+":7")
+		_, err := l.Palisade(t.Context(), "app", "connect", app, "db="+g.VM+"@"+g.Cards[0].Address+":7")
 		if (err == nil) != (app == g.Owner) {
 			t.Errorf("the link from the app of %s: %v", app, err)
 		}
 	}
-	return nil, func() { l.palisade(t, "app", "unlink", g.Owner, "db") }
+	return nil, func() { l.palisade(t, "app", "disconnect", g.Owner, "db") }
 }

@@ -233,12 +233,12 @@ func blockByQuota(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 
 func closeMail(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 	id := strings.Fields(l.palisade(t, "block", "add", "--all-vms", "--port", "smtp", "--direction", "out", "--wait", "--timeout", "20s"))[0]
-	var exception struct{ ID string } // unexcept would refuse the VM's id if an account has the same number
+	var exception struct{ ID string }
 	if err := json.Unmarshal([]byte(l.palisade(t, "block", "except", id, g.VM, "-o", "json")), &exception); err != nil {
 		t.Fatal(err)
 	}
 	return nil, func() {
-		l.palisade(t, "block", "unexcept", exception.ID) // an exception outlasts its block
+		l.palisade(t, "exemption", "rm", exception.ID) // an exception outlasts its block
 		l.Heal(t)
 	}
 }

@@ -221,8 +221,9 @@ func suspendedVMGetsItsLease(t *testing.T, l *lab) {
 func reinstalledVMKeepsItsSettings(t *testing.T, l *lab) {
 	g := l.guest(t, "alice-db")
 	for _, command := range []string{
-		"successor follow name", "vm set alice-db --source-guard on --address 198.51.100.64/29 --do-not-block-until +7d",
-		"incident ceilings --vm alice-db traffic_month=2000 mail=5000", "policy set news --vm alice-db --mode tell",
+		"successor follow name", "vm set alice-db --anti-spoofing on --address 198.51.100.64/29",
+		"incident thresholds --vm alice-db traffic_month=2000 mail=5000", "policy set news --vm alice-db --mode tell",
+		"exemption add alice-db --reason unpaid --for 7d",
 	} {
 		l.on(t, "node-1", "", 0, strings.Fields(command)...)
 	}

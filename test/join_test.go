@@ -340,8 +340,8 @@ func TestSlowKeysChangeWithoutInterruption(t *testing.T) {
 	}
 	for round := range 2 {
 		before := l.keys(t)
-		l.on(t, "node-2", "", 0, "ca", "rotate", "--wait", "60s")
-		l.on(t, "node-3", "", 0, "gossip-key", "rotate", "--wait", "60s")
+		l.on(t, "node-2", "", 0, "keys", "ca", "rotate", "--wait", "60s")
+		l.on(t, "node-3", "", 0, "keys", "gossip", "rotate", "--wait", "60s")
 		after := l.keys(t)
 		if len(after.Authorities) != 1 || len(after.GossipKeys) != 1 || after.Authorities[0].SHA256 == before.Authorities[0].SHA256 ||
 			after.GossipKeys[0].ID == before.GossipKeys[0].ID {
@@ -385,7 +385,7 @@ func TestSlowKeysChangeWithoutInterruption(t *testing.T) {
 func (l *lab) keys(t *testing.T) client.Fleet {
 	t.Helper()
 	var out client.Fleet
-	if err := json.Unmarshal([]byte(l.on(t, "node-1", "", 0, "-o", "json", "ca", "show")), &out); err != nil {
+	if err := json.Unmarshal([]byte(l.on(t, "node-1", "", 0, "-o", "json", "keys", "ca", "show")), &out); err != nil {
 		t.Fatal(err)
 	}
 	return out

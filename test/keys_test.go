@@ -20,9 +20,9 @@ func TestSlowDrillLostDisk(t *testing.T) {
 	t.Parallel()
 	d := drillOn(t, fleet.Options{Config: "[customer]\nlisten = \"127.0.0.1:8443\"\n"})
 	const setFeed = "palisade list source feed 'https://127.0.0.1:1/?key=%s' --interval 1h"
-	d.must("palisade vm set guest1 --owner shop && palisade customer site --url https://127.0.0.1:8443 --name Example")
+	d.must("palisade vm set guest1 --owner shop && palisade account site --url https://127.0.0.1:8443 --name Example")
 	d.must("echo 192.0.2.1 | palisade list put feed - && " + fmt.Sprintf(setFeed, "old"))
-	d.must("palisade ca show --pem > /root/old.pem")
+	d.must("palisade keys ca show --pem > /root/old.pem")
 	customers := d.newCustomers(t, "guest5", "guest6")
 	stolen := d.customerURL()
 	if !d.opens(stolen, "old.pem") {
@@ -97,7 +97,7 @@ func (d *drill) must(command string) string {
 
 func (d *drill) customerURL() string {
 	d.t.Helper()
-	return regexp.MustCompile(`https://\S+`).FindString(d.must("palisade customer url shop"))
+	return regexp.MustCompile(`https://\S+`).FindString(d.must("palisade account url shop"))
 }
 
 func (d *drill) opens(url, ca string) bool {

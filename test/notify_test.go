@@ -154,7 +154,7 @@ func TestMessagesArriveOnce(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.must(t, n, "notify", "gateways", "set", "mail", "smtp://"+mailHost, "--from", "palisade@example.com")
+	l.must(t, n, "notify", "channels", "set", "mail", "smtp://"+mailHost, "--from", "palisade@example.com")
 	l.must(t, n, "notify", "recipients", "set", "ann", "--email", "ann@example.com", "--language", "ru")
 	l.must(t, n, "notify", "rules", "set", "spam", "--events", "incident:mail", "--to", "ann")
 
@@ -185,7 +185,7 @@ func TestMessagesArriveOnce(t *testing.T) {
 	})
 
 	p.startPhone(t)
-	l.must(t, n, "notify", "gateways", "set", "phone", "gammu://"+node)
+	l.must(t, n, "notify", "channels", "set", "phone", "gammu://"+node)
 	l.must(t, n, "notify", "recipients", "set", "ivan", "--sms", "+79161234567", "--language", "ru")
 	if out := l.must(t, n, "notify", "test", "ivan"); !strings.Contains(out, "sent by phone: sent by the phone") {
 		t.Errorf("palisade notify test prints %q", out)
@@ -194,9 +194,9 @@ func TestMessagesArriveOnce(t *testing.T) {
 		!strings.Contains(string(log), `Found 1 sms to "+79161234567" with text "Это проверка уведомлений Palisade." cod 1`) {
 		t.Errorf("the phone did not send the text in Unicode: %v\n%s", err, log)
 	}
-	l.must(t, n, "notify", "gateways", "rm", "phone")
+	l.must(t, n, "notify", "channels", "rm", "phone")
 	provider := l.startSMSC(t)
-	l.must(t, n, "notify", "gateways", "set", "provider", "smpp://palisade:pass@"+mailHost, "--from", "Palisade")
+	l.must(t, n, "notify", "channels", "set", "provider", "smpp://palisade:pass@"+mailHost, "--from", "Palisade")
 	if out := l.must(t, n, "notify", "test", "ivan"); !strings.Contains(out, "sent by provider: message id id1") {
 		t.Errorf("palisade notify test prints %q", out)
 	}

@@ -23,7 +23,7 @@ func TestSlowOnlyAnAttackIsWaived(t *testing.T) {
 	end, _ := l.Ends(t, fleet.Outside)
 	outside := &testnet.Endpoint{NS: testnet.OpenNamespace(t, end.Netns)}
 	(&testnet.Endpoint{NS: testnet.OpenNamespace(t, guest.Netns)}).Echoes(t, 8080)
-	l.palisade(t, "incident", "ceilings", "syn_flood=100") // a busy machine floods slowly
+	l.palisade(t, "incident", "thresholds", "syn_flood=100") // a busy machine floods slowly
 	l.palisade(t, "vm", "set", "guest1", "--owner", "ann")
 	l.palisade(t, "quota", "count", "on")
 	l.says(t, "node-1", "ann", "invoice", "--csv")

@@ -134,7 +134,7 @@ func TestMailIsClosedForAll(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	l.says(t, node, installed.VM, "block", "exceptions")
+	l.says(t, node, installed.VM, "exemption", "ls")
 	exempt(true)
 	l.palisade(t, "vm", "set", installed.VM, "--owner", "bob")
 	exempt(false)

@@ -93,13 +93,13 @@ func drillOn(t *testing.T, o fleet.Options) *drill {
 			t.Fatal(err)
 		}
 	}
-	out, err := d.Exec(t.Context(), "node-1", d.bin("node-1")+"/palisade", "-o", "json", "ca", "show")
+	out, err := d.Exec(t.Context(), "node-1", d.bin("node-1")+"/palisade", "-o", "json", "keys", "ca", "show")
 	if err != nil {
 		t.Fatal(err)
 	}
 	m := regexp.MustCompile(`"id": "([0-9a-f]{16})"`).FindSubmatch(out)
 	if m == nil {
-		t.Fatalf("ca show: %s", out)
+		t.Fatalf("keys ca show: %s", out)
 	}
 	d.fleet = string(m[1])
 	return d
@@ -264,7 +264,7 @@ func TestSlowDrillEndedCertificate(t *testing.T) {
 		t.Fatal(err)
 	}
 	customers := d.newCustomers(t, "guest5", "guest6")
-	d.on(t, "node-1", "", 0, "ca", "rotate", "--wait", "60s") // so that all nodes have certificates that end soon
+	d.on(t, "node-1", "", 0, "keys", "ca", "rotate", "--wait", "60s") // so that all nodes have certificates that end soon
 	d.kill(t, "node-3")
 	ended := func() (at time.Time) {
 		var n client.Node
