@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/state/floor"
 	"github.com/palisade/palisade/internal/state/retention"
 	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -49,7 +50,7 @@ func TestStuckServicesOfRelease08Recover(t *testing.T) {
 		expect("ann-1 blocked=true", "ann-2 blocked=false", " blocked=false", "ann-4 blocked=false")
 
 		token := fsm.CreateToken{Name: "shop", Scope: fsm.ScopeBilling, Hash: sha256.Sum256([]byte(fixtureToken))}
-		for _, op := range []fsm.Op{fsm.DeleteToken{Name: "shop"}, token} {
+		for _, op := range append(floor.Ops(f.View()), fsm.DeleteToken{Name: "shop"}, token) {
 			if res, err := f.Propose(t.Context(), fsm.Command{Actor: "unix:0", Op: op}); err != nil || res.Err != nil {
 				t.Fatal(err, res.Err)
 			}

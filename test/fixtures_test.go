@@ -101,7 +101,7 @@ func TestAnswersOfEveryRelease(t *testing.T) {
 	}
 	for _, file := range files {
 		dir := filepath.Dir(file)
-		var want releaseAnswers
+		want := releaseAnswers{fixture: filepath.Base(dir)}
 		readFixtureJSON(t, file, &want)
 		t.Run(filepath.Base(dir)+"/data", func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -177,6 +177,7 @@ type releaseAnswers struct {
 	Answers map[string]any `json:"answers"` // by path
 	// Originals has the SHA-256 of each report's original, by path. Fixtures before 0.5 have none.
 	Originals map[string]string `json:"originals"`
+	fixture   string
 }
 
 // replicatedFields returns, by path, the fields of answers that come from the replicated state.
@@ -224,10 +225,11 @@ func (a releaseAnswers) compareRetained(t *testing.T, api fixtureAPI) {
 	if a.Originals == nil {
 		return
 	}
-	a.compare(t, api, map[string][]string{
-		"/v1/quotas/vm:vm101/periods": {"items.start", "items.end", "items.allowed", "items.incomplete", "items.bytes_in", "items.bytes_out"},
-		"/v1/app-volumes":             {"items"},
-	})
+	ofPeriods := []string{"items.allowed", "items.incomplete", "items.bytes_in", "items.bytes_out"}
+	if a.fixture != "0.5" { // it showed the periods before a change of the terms as if the new terms had always applied
+		ofPeriods = append(ofPeriods, "items.start", "items.end")
+	}
+	a.compare(t, api, map[string][]string{"/v1/quotas/vm:vm101/periods": ofPeriods, "/v1/app-volumes": {"items"}})
 	a.compareInvoices(t, api)
 	a.compareExemptionsAndGoneVMs(t, api)
 	for path, want := range a.Originals {
