@@ -2,7 +2,6 @@ package api
 
 import (
 	"cmp"
-	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -13,16 +12,10 @@ import (
 const (
 	ObjectUpgrade = shared.UpgradeName
 	UpgradeTimer  = "timer" // a wire.UpgradeTimer; without it, upgrades become final after finishAfter
-	UpgradeReady  = "ready" // a ReadyUpgrade, while all nodes have a new version and the upgrade is not final
+	UpgradeReady  = "ready" // since when all nodes read the next format; it exists until the upgrade is final
 )
 
 const finishAfter = "7d"
-
-// ReadyUpgrade says since when all nodes can read a command format.
-type ReadyUpgrade struct {
-	Format uint32    `json:"format"`
-	Since  time.Time `json:"since"`
-}
 
 // UpgradeOf returns how far an upgrade of the fleet is, and when it becomes final by itself.
 func UpgradeOf(v *fsm.View) wire.Upgrade {
