@@ -89,7 +89,8 @@ func (c *Cluster) raise(ctx context.Context) error {
 	return nil
 }
 
-// proposeRepeatable proposes an op of this node that does no harm if it is applied twice, so it is sent again after a change of the leader.
+// proposeRepeatable proposes an op of this node that does no harm if it is applied twice, so it is sent again after a change of the
+// leader.
 func (c *Cluster) proposeRepeatable(ctx context.Context, op fsm.Op) (fsm.Result, error) {
 	for {
 		res, err := c.propose(ctx, fsm.Command{Actor: "node:" + c.id, Op: op})

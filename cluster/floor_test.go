@@ -59,11 +59,12 @@ func TestWritesWaitForTheRaise(t *testing.T) {
 			f := oldFleet(t, 4, old...)
 			defer f.stopVirtual()
 			f.start()
+			newOnly := fsm.Terms{NewOnly: true, Direction: fsm.In}
 			var writers sync.WaitGroup
 			for _, n := range f.nodes[:3-2*len(old)] {
 				for range 3 {
 					writers.Go(func() {
-						op := fsm.AddBlock{Target: target(t, "192.0.2.1/32"), Terms: fsm.Terms{NewOnly: true, Direction: fsm.In}, Force: true}
+						op := fsm.AddBlock{Target: target(t, "192.0.2.1/32"), Terms: newOnly, Force: true}
 						res, err := n.c.Propose(within(t, wait.Patience), fsm.Command{Actor: "test", Op: op})
 						if err != nil || res.Index == 0 {
 							t.Errorf("a write on %s: %v, %v", n.id, err, res.Err)
@@ -83,7 +84,8 @@ func TestAnOldMemberHoldsTheLogUntilItIsRetired(t *testing.T) {
 			defer f.stopVirtual()
 			f.start().voting(3, anyNode)
 			n := f.follower()
-			res, err := n.c.Propose(within(t, wait.Patience), fsm.Command{Actor: "test", Op: fsm.PutObject{Kind: "policy", ID: "p", Data: "{}"}})
+			policy := fsm.PutObject{Kind: "policy", ID: "p", Data: "{}"}
+			res, err := n.c.Propose(within(t, wait.Patience), fsm.Command{Actor: "test", Op: policy})
 			if err != nil || res.Err == nil || !strings.Contains(res.Err.Detail, "before 0.10.0: n4") {
 				t.Errorf("an object in format %d: %v, %v", format, err, res.Err)
 			}

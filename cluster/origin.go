@@ -9,7 +9,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// originFormat is the command format that added fsm.Command.Node.
+// originFormat is the command format that added fsm.Command.Node. Old members can hold a log below it, see fsm.Floor.
 const originFormat = 11
 
 // origin returns the value of fsm.Command.Node for an entry of a format. Older formats can't have one.

@@ -40,9 +40,9 @@ func admitsBelowFloor(op Op) bool {
 	return true
 }
 
-// InLogFormat returns op in a form that a log below Floor takes, if the op is needed to get out of that state or to unblock: a node reports
-// its version, a user logs in, and a block is lifted. Only details that nothing depends on are left out. Other ops are returned as they
-// are.
+// InLogFormat returns op in a form that a log below Floor takes, if the op is needed to get out of that state or to unblock: a node
+// reports its version, a user logs in, and a block is lifted. Only details that nothing depends on are left out. Other ops are returned as
+// they are.
 func (v *View) InLogFormat(op Op) Op {
 	if v.Format() >= Floor {
 		return op

@@ -24,7 +24,8 @@ func TestOldMembersAreNoDeadEnd(t *testing.T) {
 		v := heldAt(t, format)
 		for _, op := range []Op{
 			PutNode{Node{ID: "new", Format: Format, AssignableGateways: gateways, IDScopes: []IDScope{{Driver: "proxmox"}}}},
-			RetireNode{ID: "old"}, AdmitNode{}, RenewNode{}, CreateSession{Note: true}, CreateSession{DisplayName: "Ann", Scope: ScopeAdmin},
+			RetireNode{ID: "old"}, AdmitNode{}, RenewNode{}, CreateSession{Note: true},
+			CreateSession{DisplayName: "Ann", Scope: ScopeAdmin},
 			AddBlock{}, LiftBlock{}, LiftReason{}, Unblock{ID: "b1"}, Unblock{ID: "b1", At: at}, Batch{Ops: []Op{FireBlock{}}},
 		} {
 			if refused := v.Readable(op); refused != nil || FormatOf(v.InLogFormat(op)) > format {

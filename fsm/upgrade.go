@@ -72,8 +72,8 @@ func (v *View) Readable(op Op) *Error {
 	return v.ReadableFormat(op, FormatOf(op))
 }
 
-// ReadableFormat returns nil if an op that needs a format may be appended to the log as it is, and otherwise a refusal as Readable does. An
-// entry that a node can't read would halt its state machine, so the leader asks before it appends one.
+// ReadableFormat returns nil if an op that needs a format may be appended to the log as it is, and otherwise a refusal as Readable does.
+// An entry that a node can't read would halt its state machine, so the leader asks before it appends one.
 func (v *View) ReadableFormat(op Op, needed uint32) *Error {
 	writes := v.Writes()
 	if v.HeldBelowFloor() && (needed > writes || !admitsBelowFloor(op)) {

@@ -143,8 +143,8 @@ func (g *macvtapGuest) off() {
 	}
 }
 
-// TestSlowABlockedGuestOnMacvtap starts a blocked guest on the first macvtap of a node, and moves it to the first one of another node. From
-// the moment that the block is in force, or the destination is armed, no frame leaves.
+// TestSlowABlockedGuestOnMacvtap starts a blocked guest on the first macvtap of a node, and moves it to the first one of another node.
+// From the moment that the block is in force, or the destination is armed, no frame leaves.
 func TestSlowABlockedGuestOnMacvtap(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, fleet.Options{Nodes: 2, GuestsPerNode: -1})

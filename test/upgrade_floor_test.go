@@ -95,12 +95,12 @@ func TestSlowAnOldMemberIsNoDeadEnd(t *testing.T) {
 			hash := [32]byte{1}
 			l := newOldLab(t, fleet.Options{Nodes: 1, GuestsPerNode: 3}, format,
 				fsm.CreateJoinToken{ID: "old", Hash: hash, TTL: time.Hour},
-				fsm.AdmitNode{Token: "old", Hash: hash, Node: fsm.Admission{ID: "old-node", Address: "10.90.0.9:7420", Gossip: "10.90.0.9:7421",
-					KeyHash: hash, NotAfter: time.Now().Add(time.Hour), Format: format}})
+				fsm.AdmitNode{Token: "old", Hash: hash, Node: fsm.Admission{ID: "old-node", Address: "10.90.0.9:7420",
+					Gossip: "10.90.0.9:7421", KeyHash: hash, NotAfter: time.Now().Add(time.Hour), Format: format}})
 			l.saysToGoThroughTheFloor(t, "old-node")
 			l.keepsAndLiftsBlocks(t, format)
-			l.on(t, "node-1", "a long enough password\n", 0, "user", "add", "ann", "--role", "admin", "--password-file", "-")
-			login := l.raw(t, "node-1", http.MethodPost, "/v1/login", `{"user":"ann","password":"a long enough password"}`, "Palisade-CSRF", "1")
+			l.on(t, "node-1", "a long password\n", 0, "user", "add", "ann", "--role", "admin", "--password-file", "-")
+			login := l.raw(t, "node-1", http.MethodPost, "/v1/login", `{"user":"ann","password":"a long password"}`, "Palisade-CSRF", "1")
 			if login.status != http.StatusOK {
 				t.Errorf("a login: %d %s", login.status, login.body)
 			}

@@ -21,8 +21,8 @@ func oldSettings() [][2]string {
 	}
 }
 
-// TestSettingsOfTheLastReleaseSurviveAnUpgradeAndTheWayBack sets each kind of object again before the upgrade is final, and then goes back.
-// The last release must find what it has written itself.
+// TestSettingsOfTheLastReleaseSurviveAnUpgradeAndTheWayBack sets each kind of object again before the upgrade is final, and then goes
+// back. The last release must find what it has written itself.
 //
 //test:upgrade it runs the last release
 func TestSettingsOfTheLastReleaseSurviveAnUpgradeAndTheWayBack(t *testing.T) {

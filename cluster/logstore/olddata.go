@@ -92,8 +92,8 @@ func stayInBolt(bolt *raftboltdb.BoltStore, in span, gate, own uint64) (err erro
 	return err
 }
 
-// moveToFiles gives a store its directory entriesDir if it has none, and moves the entries in bolt there. A new store gets its log that way
-// too. It must be called before anything else uses the store.
+// moveToFiles gives a store its directory entriesDir if it has none, and moves the entries in bolt there. A new store gets its log that
+// way too. It must be called before anything else uses the store.
 func (s *Store) moveToFiles() error {
 	if _, moved := s.log.inner.(*logFiles); moved {
 		return nil

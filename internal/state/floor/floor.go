@@ -6,8 +6,8 @@ import (
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
-// Ops returns the ops that raise a state to fsm.Floor, none if it has that format. Each needs its own log entry, in this order. They can be
-// repeated, also by several nodes at once. Whether all members can read the result is for the caller to check.
+// Ops returns the ops that raise a state to fsm.Floor, none if it has that format. Each needs its own log entry, in this order. They can
+// be repeated, also by several nodes at once. Whether all members can read the result is for the caller to check.
 func Ops(view *fsm.View) []fsm.Op {
 	if view.Format() >= fsm.Floor {
 		return nil
