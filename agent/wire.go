@@ -192,7 +192,6 @@ func (w *wiring) newObserver(h *host, features *featureParts) (*guests.Observer,
 	w.plan.add(stageKernel, "taps", binder.Run)
 	w.plan.add(stageFleet, "inventory", o.Run)
 	w.vitals.InventoryFailing, w.vitals.Unprepared = o.Unreadable, o.Unprepared
-	w.vitals.ReusedIDs = func() string { return "" } // feature/successor asks about reused ids
 	w.vitals.AddressesFailing = o.UnreadableAddresses
 	w.vitals.RunningTwice = o.RunningTwice
 	features.answers.add(o.PlatformOwners())

@@ -63,7 +63,6 @@ type Vitals struct {
 	MissingKinds     func() []fsm.Kind                        // kinds of blocks that the kernel lacks
 	Flowtable        func() string                            // which flowtable takes packets past the rules
 	Unenforced       func() string                            // on which VMs or interfaces blocks can't be enforced
-	ReusedIDs        func() string                            // which VMs may be blocked because of an earlier VM with their id
 	InventoryFailing func() string                            // why the hypervisor can't be read
 	AddressesFailing func() string                            // why some of its addresses can't be read
 	Unprepared       func() string                            // for which guests that migrated here a feature is not ready
@@ -126,8 +125,6 @@ func (v *Vitals) Checks(reg prometheus.Registerer) []feature.Problem {
 			Advice: "The VMs of this node are not known, so blocks of VMs and accounts may miss them. Set inventory.driver (docs/reference/hypervisors.md)."},
 		{Code: "guest_not_ready", Severity: fsm.Critical, After: guestPatience, Look: func(time.Time) string { return v.Unprepared() },
 			Advice: "The VM may have no network on this node. The agent keeps trying. Fix the error that is named, or migrate the VM back."},
-		{Code: "vm_id_reused", Severity: fsm.Warning, Look: func(time.Time) string { return v.ReusedIDs() },
-			Advice: "If the VM belongs to another customer now, lift these blocks and set its owner and addresses again. After palisade upgrade finish, a new customer inherits nothing."},
 		{Code: "vm_runs_twice", Severity: fsm.Warning, After: twicePatience, Look: func(time.Time) string { return v.RunningTwice() },
 			Advice: "The VM's definition was copied with its id, so both copies share their blocks, owner and addresses, and the registry shows only one of them. Stop the copy that should not run, or give it an id of its own (libvirt: virsh define without the line uuid)."},
 		{Code: "vm_address_shared", Severity: fsm.Warning, After: sharedPatience,
