@@ -39,12 +39,9 @@ func InFleetOf(cfg Config, token string) bool {
 	return false
 }
 
-// CallBack is what a member has found out about this machine.
-type CallBack = cluster.CallBack
-
 // AskForCallBack makes the member at o.Remote connect to this node's ports, without using up the token. The result is nil if the member
 // does not do that. If the fleet would refuse Join, the error is an *fsm.Error, also beside a result.
-func AskForCallBack(ctx context.Context, cfg Config, o JoinOptions) (*CallBack, error) {
+func AskForCallBack(ctx context.Context, cfg Config, o JoinOptions) (*cluster.CallBack, error) {
 	token, err := pki.ParseJoinToken(o.Token)
 	if err != nil {
 		return nil, err

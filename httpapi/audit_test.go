@@ -234,7 +234,7 @@ func TestAnAuditorVerifiesWhatHeMayNotRead(t *testing.T) {
 	}
 	f.Apply(fsm.PutObject{Kind: "secret", ID: "a", Data: "canary"})
 	f.Apply(fsm.PutObject{Kind: "open", ID: "a", Data: "for all"})
-	auditor := tokenWith(f, api.ScopeAuditor)
+	auditor := tokenWith(f, fsm.ScopeAuditor)
 	for token, whole := range map[string]bool{"": true, auditor: false} {
 		text := answered(t, s.do(t, request{path: "/v1/audit/export", token: token}))
 		sum, err := audit.Check(bytes.NewReader(text))

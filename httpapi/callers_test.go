@@ -179,7 +179,7 @@ func TestAListenerForCallersServesNothingElse(t *testing.T) {
 
 func TestCallersHaveNoScope(t *testing.T) {
 	own := hosts()
-	own.Routes[0] = api.Get("/v1/hosts", "hosts", "List hosts", api.ScopeViewer, showWork)
+	own.Routes[0] = api.Get("/v1/hosts", "hosts", "List hosts", fsm.ScopeViewer, showWork)
 	_, err := New(api.Options{Backend: newFleet(t), Callers: []*api.Callers{own}})
 	if err == nil || !strings.Contains(err.Error(), "GET /v1/hosts is for callers of the kind host") {
 		t.Errorf("a route with a scope: %v", err)

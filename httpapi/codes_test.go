@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -61,7 +60,7 @@ func (b *browser) setUpCodes(t *testing.T) (secret string, recovery []string) {
 // in.
 func TestOneTimeCodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := withUser(t, "ann", api.ScopeOperator)
+		f := withUser(t, "ann", fsm.ScopeOperator)
 		screening(t, f)
 		here, there := newServer(t, f), newServer(t, f) // two nodes over one state
 		b := newBrowser(here)
@@ -110,7 +109,7 @@ func TestOneTimeCodes(t *testing.T) {
 // a limit of its own.
 func TestCodesCantBeGuessed(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := withUser(t, "ann", api.ScopeAdmin)
+		f := withUser(t, "ann", fsm.ScopeAdmin)
 		screening(t, f)
 		s := newServer(t, f)
 		mine := newBrowser(s)
@@ -135,7 +134,7 @@ func TestCodesCantBeGuessed(t *testing.T) {
 
 // TestSetupComesFirst: until a user has chosen a password, or an admin has the codes that the settings demand, nothing else is answered.
 func TestSetupComesFirst(t *testing.T) {
-	f := withUser(t, "ann", api.ScopeAdmin)
+	f := withUser(t, "ann", fsm.ScopeAdmin)
 	screening(t, f)
 	s := newServer(t, f)
 	refusedTo := func(b *browser, setup string) {

@@ -46,7 +46,7 @@ func TestAHandlerRunsAgainAfterAConflict(t *testing.T) {
 				old, _ := strconv.Atoi(o.Data)
 				return fsm.PutObject{Kind: o.Kind, ID: o.ID, Data: strconv.Itoa(old + n), IfRevision: o.Revision}
 			}
-			route := api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/number", ID: "add", Scope: api.ScopeAdmin, Status: 204},
+			route := api.Handle(api.Operation{Method: http.MethodPost, Path: "/v1/number", ID: "add", Scope: fsm.ScopeAdmin, Status: 204},
 				func(ctx context.Context, f api.Fleet, in *api.WriteInput) (_ *struct{}, err error) {
 					if f.Answered(ctx, in.Key) {
 						return nil, nil

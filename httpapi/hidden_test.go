@@ -13,13 +13,13 @@ import (
 // TestHidingChangesNoSharedDocument: parts of an answer can belong to the state, so fields are hidden in a copy.
 func TestHidingChangesNoSharedDocument(t *testing.T) {
 	nics := []wire.NIC{{MAC: "52:54:00:12:34:56", Tap: "vnet3"}}
-	for _, scope := range []api.Scope{api.ScopeViewer, api.ScopeBilling} {
+	for _, scope := range []fsm.Scope{fsm.ScopeViewer, fsm.ScopeBilling} {
 		out := api.ShownTo(scope, wire.VM{ID: "vm-1", NICs: nics})
 		if out.NICs[0].MAC != "" || out.NICs[0].Tap != "vnet3" || out.ID != "vm-1" || nics[0].MAC == "" {
 			t.Errorf("%s sees %+v of %+v", scope, out.NICs, nics)
 		}
 	}
-	for _, scope := range []api.Scope{api.ScopeAdmin, api.ScopeOperator, api.ScopeAuditor} {
+	for _, scope := range []fsm.Scope{fsm.ScopeAdmin, fsm.ScopeOperator, fsm.ScopeAuditor} {
 		if out := api.ShownTo(scope, wire.VM{NICs: nics}); out.NICs[0].MAC == "" {
 			t.Errorf("%s sees no hardware address", scope)
 		}
@@ -36,7 +36,7 @@ func TestSearchesTellNothingHidden(t *testing.T) {
 	for _, c := range []struct {
 		token string
 		finds bool
-	}{{operatorToken, true}, {tokenWith(f, api.ScopeAuditor), true}, {viewerToken, false}, {tokenWith(f, api.ScopeBilling), false}} {
+	}{{operatorToken, true}, {tokenWith(f, fsm.ScopeAuditor), true}, {viewerToken, false}, {tokenWith(f, fsm.ScopeBilling), false}} {
 		for path, found := range map[string]string{
 			"/v1/vms?search=52:54:00:01": `"id":"vm-1"`, "/v1/search?q=52:54:00:01": `"id":"vm-1"`, "/v1/blocks?search=52:54:00:01": `"id":"b`,
 			"/v1/blocks?search=canary": `"id":"b`, "/v1/search?q=canary": `"reason":"abuse"`,

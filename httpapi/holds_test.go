@@ -351,7 +351,7 @@ func TestEventsOfHolds(t *testing.T) {
 	}
 	var got []string
 	for i := range happened {
-		e := events.New(s.shared).WireEvent(v, happened[i], api.ScopeAdmin)
+		e := events.New(s.shared).WireEvent(v, happened[i], fsm.ScopeAdmin)
 		text := e.Type
 		switch {
 		case e.Account != nil:

@@ -65,14 +65,14 @@ func (b *browser) login(t *testing.T, user, password string) *http.Response {
 	return b.do(t, "POST", "/v1/login", string(body))
 }
 
-func withUser(t *testing.T, name string, scope api.Scope) *apitest.Fleet {
+func withUser(t *testing.T, name string, scope fsm.Scope) *apitest.Fleet {
 	f := newFleet(t)
 	f.Apply(fsm.PutUser{Name: name, Scope: scope, Password: walkPassword()})
 	return f
 }
 
 func TestLoginAndLogout(t *testing.T) {
-	f := withUser(t, "ann", api.ScopeOperator)
+	f := withUser(t, "ann", fsm.ScopeOperator)
 	here, there := newServer(t, f), newServer(t, f) // two nodes with the same state
 	b := newBrowser(here)
 	res := b.login(t, "ann", rightPassword)
@@ -162,7 +162,7 @@ func auditOf(t *testing.T, f *apitest.Fleet) (out []auditLine) {
 
 // The answers to a wrong name, a wrong password and a name that resembles the right one are equal, byte by byte.
 func TestRefusedLoginsLookTheSame(t *testing.T) {
-	f := withUser(t, "ann", api.ScopeAdmin)
+	f := withUser(t, "ann", fsm.ScopeAdmin)
 	s := newServer(t, f)
 	var first string
 	for _, c := range [][2]string{{"ann", "wrong-CANARY-wrong"}, {"bob", rightPassword}, {"", ""}, {"Ann", rightPassword},
@@ -187,7 +187,7 @@ func TestRefusedLoginsLookTheSame(t *testing.T) {
 }
 
 func TestForgedRequestsAreRefused(t *testing.T) {
-	f := withUser(t, "ann", api.ScopeAdmin)
+	f := withUser(t, "ann", fsm.ScopeAdmin)
 	s := newServer(t, f)
 	b := newBrowser(s)
 	decode[wire.Whoami](t, b.login(t, "ann", rightPassword), 200)
@@ -221,8 +221,8 @@ func TestForgedRequestsAreRefused(t *testing.T) {
 }
 
 func TestOwnPasswordAndSessions(t *testing.T) {
-	f := withUser(t, "ann", api.ScopeBilling) // a narrow scope: all users may change their own password
-	f.Apply(fsm.PutUser{Name: "bob", Scope: api.ScopeViewer, Password: walkPassword()})
+	f := withUser(t, "ann", fsm.ScopeBilling) // a narrow scope: all users may change their own password
+	f.Apply(fsm.PutUser{Name: "bob", Scope: fsm.ScopeViewer, Password: walkPassword()})
 	s := newServer(t, f)
 	ann, anns, bob := newBrowser(s), newBrowser(s), newBrowser(s)
 	for b, name := range map[*browser]string{ann: "ann", anns: "ann", bob: "bob"} {
@@ -279,7 +279,7 @@ func TestOwnPasswordAndSessions(t *testing.T) {
 // TestLimitsOfLogins: nobody can lock a user out, and nobody can go on guessing passwords.
 func TestLimitsOfLogins(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := withUser(t, "ann", api.ScopeAdmin)
+		f := withUser(t, "ann", fsm.ScopeAdmin)
 		s := newServer(t, f)
 		mine := newBrowser(s)
 		decode[wire.Whoami](t, mine.login(t, "ann", rightPassword), 200)
@@ -321,7 +321,7 @@ func TestLimitsOfLogins(t *testing.T) {
 			t.Errorf("a known device has %d tries", tried)
 		}
 		// The cookie does not help to log in as another user.
-		f.Apply(fsm.PutUser{Name: "bob", Scope: api.ScopeAdmin, Password: walkPassword()})
+		f.Apply(fsm.PutUser{Name: "bob", Scope: fsm.ScopeAdmin, Password: walkPassword()})
 		decode[wire.Problem](t, mine.login(t, "bob", rightPassword), 429) // counted for the address, as without a cookie
 		time.Sleep(5 * time.Minute)
 		evil.from = "198.51.100.1:1"
@@ -336,7 +336,7 @@ func TestLimitsOfLogins(t *testing.T) {
 // TestSessionsEndByThemselves: a session ends after an hour without use, and 12 hours after the login.
 func TestSessionsEndByThemselves(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := withUser(t, "ann", api.ScopeViewer)
+		f := withUser(t, "ann", fsm.ScopeViewer)
 		s := newServer(t, f)
 		b := newBrowser(s)
 		status := func() int { return b.do(t, "GET", "/v1/whoami", "").StatusCode }
@@ -382,7 +382,7 @@ func TestSessionsEndByThemselves(t *testing.T) {
 // TestTheAuditIsNotFlooded: many refused logins make only a few records, which count all of them.
 func TestTheAuditIsNotFlooded(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := withUser(t, "ann", api.ScopeAdmin)
+		f := withUser(t, "ann", fsm.ScopeAdmin)
 		s := newServer(t, f)
 		ctx, stop := context.WithCancel(t.Context())
 		done := make(chan struct{})
@@ -426,9 +426,9 @@ func TestTheAuditIsNotFlooded(t *testing.T) {
 
 // TestAStreamEndsWithItsSession: an event stream sends nothing after its session or token has ended.
 func TestAStreamEndsWithItsSession(t *testing.T) {
-	f := withUser(t, "ann", api.ScopeViewer)
+	f := withUser(t, "ann", fsm.ScopeViewer)
 	text, hash := api.NewToken()
-	f.Apply(fsm.CreateToken{Name: "short", Scope: api.ScopeViewer, Hash: hash})
+	f.Apply(fsm.CreateToken{Name: "short", Scope: fsm.ScopeViewer, Hash: hash})
 	s := serve(t, f)
 	b := newBrowser(s.Server)
 	who := decode[wire.Whoami](t, b.login(t, "ann", rightPassword), 200)
@@ -451,7 +451,7 @@ func TestAStreamEndsWithItsSession(t *testing.T) {
 
 // TestAFloodOfLoginsIsBounded: only a few passwords are checked at once, and a user on a known device can still log in.
 func TestAFloodOfLoginsIsBounded(t *testing.T) {
-	f := withUser(t, "ann", api.ScopeAdmin)
+	f := withUser(t, "ann", fsm.ScopeAdmin)
 	s := newServer(t, f)
 	mine := newBrowser(s)
 	decode[wire.Whoami](t, mine.login(t, "ann", rightPassword), 200)
@@ -477,7 +477,7 @@ func TestAFloodOfLoginsIsBounded(t *testing.T) {
 
 // TestANodeThatHasJustStartedEndsNoSession: it does not have all sessions yet, so it must not report an unknown one as ended.
 func TestANodeThatHasJustStartedEndsNoSession(t *testing.T) {
-	f := withUser(t, "ann", api.ScopeOperator)
+	f := withUser(t, "ann", fsm.ScopeOperator)
 	b := newBrowser(newServer(t, f))
 	decode[wire.Whoami](t, b.login(t, "ann", rightPassword), 200)
 	empty := newFleet(t)

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -57,7 +56,7 @@ func TestNobodyCutsHimselfOff(t *testing.T) {
 func TestOthersWhoAdministerAreAskedAbout(t *testing.T) {
 	f := newFleet(t)
 	f.Apply(fsm.Batch{Ops: onNode("billing", "n1", "52:54:00:00:00:01", "acct-1", "198.51.100.7")})
-	f.Apply(fsm.CreateToken{Name: "whmcs", Scope: api.ScopeBilling, Hash: [32]byte{1}})
+	f.Apply(fsm.CreateToken{Name: "whmcs", Scope: fsm.ScopeBilling, Hash: [32]byte{1}})
 	used := func(from string, op fsm.Op) {
 		t.Helper()
 		if res, err := f.Propose(t.Context(), fsm.Command{Actor: "token:whmcs", From: from, Op: op}); err != nil || res.Err != nil {
@@ -66,7 +65,7 @@ func TestOthersWhoAdministerAreAskedAbout(t *testing.T) {
 	}
 	used("198.51.100.7", fsm.TouchToken{Name: "whmcs"})
 	used("203.0.113.9", fsm.CreateSession{
-		ID: "s1", Hash: [32]byte{2}, User: fsm.ForeignUser + "ann", Scope: api.ScopeOperator,
+		ID: "s1", Hash: [32]byte{2}, User: fsm.ForeignUser + "ann", Scope: fsm.ScopeOperator,
 		ExpiresAt: time.Now().Add(240 * time.Hour), Idle: time.Hour,
 	})
 	s := newServer(t, f)

@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"testing"
 
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -33,7 +34,7 @@ func TestTheRouterRecordsWhatAHandlerDoesNot(t *testing.T) {
 			}
 			return err
 		}
-		f, op := apitest.New(t), api.Operation{Method: http.MethodPost, Path: "/v1/act", ID: "act", Scope: api.ScopeAdmin}
+		f, op := apitest.New(t), api.Operation{Method: http.MethodPost, Path: "/v1/act", ID: "act", Scope: fsm.ScopeAdmin}
 		s, err := httpapi.New(api.Options{Backend: f, Routes: []api.Route{api.Stream(api.Streaming{Operation: op}, handler)}})
 		if err != nil {
 			t.Fatal(err)

@@ -8,13 +8,12 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // tokenWith makes a token with a scope.
-func tokenWith(f *apitest.Fleet, scope api.Scope) string {
+func tokenWith(f *apitest.Fleet, scope fsm.Scope) string {
 	text := string(scope) + "-secret-0123456789"
 	f.Apply(fsm.CreateToken{Name: string(scope), Scope: scope, Hash: sha256.Sum256([]byte(text))})
 	return text
@@ -24,7 +23,7 @@ func tokenWith(f *apitest.Fleet, scope api.Scope) string {
 // the note nor a later time that an admin has set.
 func TestBillingPostponesAccounts(t *testing.T) {
 	f := newFleet(t)
-	s, bill := newServer(t, f), tokenWith(f, api.ScopeBilling)
+	s, bill := newServer(t, f), tokenWith(f, fsm.ScopeBilling)
 	in := func(d time.Duration) string {
 		return time.Now().Add(d).UTC().Truncate(time.Second).Format(time.RFC3339)
 	}
@@ -61,7 +60,7 @@ func TestBillingPostponesAccounts(t *testing.T) {
 // TestBillingSetsOwners: billing may change the owner of a VM and nothing else, and can neither free a VM nor cut it off that way.
 func TestBillingSetsOwners(t *testing.T) {
 	f := newFleet(t)
-	s, bill := newServer(t, f), tokenWith(f, api.ScopeBilling)
+	s, bill := newServer(t, f), tokenWith(f, fsm.ScopeBilling)
 	f.Apply(fsm.DeclareVM{ID: "vm-1", Name: "web", Owner: "ann"})
 	put := func(body string) request {
 		return request{method: "PUT", path: "/v1/vms/vm-1", token: bill, body: body}

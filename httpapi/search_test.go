@@ -99,7 +99,7 @@ func TestBillingFindsVMsAndAccountsOnly(t *testing.T) {
 	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: fsm.ReasonUnpaid})
 	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: fsm.ReasonAbuse, StartsAt: time.Now().Add(time.Hour)})
 	const token = "billing-secret-0123456789"
-	f.Apply(fsm.CreateToken{Name: "whmcs", Scope: api.ScopeBilling, Hash: sha256.Sum256([]byte(token))})
+	f.Apply(fsm.CreateToken{Name: "whmcs", Scope: fsm.ScopeBilling, Hash: sha256.Sum256([]byte(token))})
 	s := newServer(t, f)
 	for q, want := range map[string]string{"feed": "vm-1 account:feed-owner:1[] block:b2", "192.0.2.7": "vm-1 block:b2",
 		"b1": "", "b2": "block:b2"} {
@@ -215,7 +215,7 @@ func TestPagesOfBlocksHaveWhatTheFiltersSelect(t *testing.T) {
 		}
 	}
 	s, v := newServer(t, f), f.View()
-	for token, scope := range map[string]api.Scope{adminToken: api.ScopeAdmin, tokenWith(f, api.ScopeBilling): api.ScopeBilling} {
+	for token, scope := range map[string]fsm.Scope{adminToken: fsm.ScopeAdmin, tokenWith(f, fsm.ScopeBilling): fsm.ScopeBilling} {
 		for _, state := range []string{"active", "pending", "lifted", "all"} {
 			for _, filter := range []string{"", "&vm=web", "&prefix=203.0.113.7", "&reason=unpaid"} {
 				var want []string

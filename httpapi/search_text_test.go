@@ -8,7 +8,6 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -41,7 +40,7 @@ func TestATextNamesWhatToBlock(t *testing.T) {
 	f.Apply(fsm.DeclareVM{ID: "vm-2", Owner: "acct-2"})
 	f.Apply(fsm.PutAccount{ID: "acct-3", Note: "pays late"})
 	const token = "billing-secret-0123456789"
-	f.Apply(fsm.CreateToken{Name: "whmcs", Scope: api.ScopeBilling, Hash: sha256.Sum256([]byte(token))})
+	f.Apply(fsm.CreateToken{Name: "whmcs", Scope: fsm.ScopeBilling, Hash: sha256.Sum256([]byte(token))})
 	s := newServer(t, f)
 	vm, _ := f.View().VM("vm-2")
 	mac := vm.NICs[0].MAC.String()

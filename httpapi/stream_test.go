@@ -259,7 +259,7 @@ func TestEventsSlowClient(t *testing.T) {
 func TestBillingFollowsItsAccounts(t *testing.T) {
 	f := newFleet(t, "n2")
 	s := serve(t, f, func(o *api.Options) { o.Heartbeat = 30 * time.Millisecond })
-	e := openEvents(t, s, "/v1/events", "", "Authorization", "Bearer "+tokenWith(f, api.ScopeBilling))
+	e := openEvents(t, s, "/v1/events", "", "Authorization", "Bearer "+tokenWith(f, fsm.ScopeBilling))
 	wait.Until(t, "the stream", func() bool { return s.shared.Streams.Load() == 1 })
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
 	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: "abuse", Note: "CANARY"})

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -69,7 +68,7 @@ func TestAStreamEndsWithItsSecret(t *testing.T) {
 func TestARotatedTokenCountsAsTheUsers(t *testing.T) {
 	f := newFleet(t)
 	s := newServer(t, f)
-	f.Apply(fsm.PutUser{Name: "ann", Scope: api.ScopeAdmin, Password: walkPassword()})
+	f.Apply(fsm.PutUser{Name: "ann", Scope: fsm.ScopeAdmin, Password: walkPassword()})
 	if _, err := f.Propose(t.Context(), fsm.Command{Actor: "user:ann", Op: fsm.RotateToken{Name: "staff", Hash: [32]byte{1}}}); err != nil {
 		t.Fatal(err)
 	}

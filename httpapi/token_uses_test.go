@@ -73,7 +73,7 @@ func TestUsesOfTokensAreSeldomWritten(t *testing.T) {
 		f := newFleet(t)
 		s := newServer(t, f)
 		text, hash := api.NewToken()
-		f.Apply(fsm.CreateToken{Name: "ci", Scope: api.ScopeViewer, Hash: hash})
+		f.Apply(fsm.CreateToken{Name: "ci", Scope: fsm.ScopeViewer, Hash: hash})
 		writes := func(from string, times int) int {
 			t.Helper()
 			before := len(f.Proposals())
@@ -111,7 +111,7 @@ func TestWhileAnOldMemberHoldsTheFormatBack(t *testing.T) {
 	f := apitest.NewUpgraded(t, 1)
 	f.Admit("n2")
 	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: 1}})
-	f.Apply(fsm.PutUser{Name: "ann", Scope: api.ScopeAdmin, Password: walkPassword()})
+	f.Apply(fsm.PutUser{Name: "ann", Scope: fsm.ScopeAdmin, Password: walkPassword()})
 	s := newServer(t, f)
 	for _, finished := range []bool{false, true} {
 		if finished {
@@ -136,7 +136,7 @@ func TestWhileAnOldMemberHoldsTheFormatBack(t *testing.T) {
 // TestSettingsBoundSessions: shorter times also hold for sessions that began before.
 func TestSettingsBoundSessions(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := withUser(t, "ann", api.ScopeViewer)
+		f := withUser(t, "ann", fsm.ScopeViewer)
 		s := newServer(t, f)
 		b := newBrowser(s)
 		status := func() int {

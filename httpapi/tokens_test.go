@@ -56,7 +56,7 @@ func TestTokensExpire(t *testing.T) {
 	f := newFleet(t)
 	text, hash := api.NewToken()
 	end := time.Now().Add(time.Hour)
-	f.Apply(fsm.CreateToken{Name: "short", Scope: api.ScopeAdmin, Hash: hash, ExpiresAt: end})
+	f.Apply(fsm.CreateToken{Name: "short", Scope: fsm.ScopeAdmin, Hash: hash, ExpiresAt: end})
 	var now time.Time
 	s := newServer(t, f, func(o *api.Options) { o.Now = func() time.Time { return now } })
 	status := func() int { return s.do(t, request{method: "GET", path: "/v1/blocks", token: text}).StatusCode }
@@ -85,7 +85,7 @@ func TestAccessIsNotInTheEventsOfOthers(t *testing.T) {
 	f := newFleet(t)
 	s := serve(t, f)
 	first := f.View().Index()
-	f.Apply(fsm.CreateToken{Name: "canary", Scope: api.ScopeViewer, Hash: [32]byte{1}})
+	f.Apply(fsm.CreateToken{Name: "canary", Scope: fsm.ScopeViewer, Hash: [32]byte{1}})
 	f.Apply(fsm.PutProtected{Prefix: mustPrefix(t, "192.0.2.0/24")})
 	for token, want := range map[string]string{viewerToken: "guard.added", operatorToken: "guard.added", adminToken: "token.created"} {
 		e := openEvents(t, s, "/v1/events?from="+strconv.FormatUint(first, 10), "", "Authorization", "Bearer "+token)

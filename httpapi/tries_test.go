@@ -28,7 +28,7 @@ func (n nodeOf) Status() fsm.Status {
 // TestTriesCountForTheFleet: three nodes give a guesser no more tries than one, and a node without a leader still counts.
 func TestTriesCountForTheFleet(t *testing.T) {
 	f := apitest.New(t, "n2", "n3")
-	f.Apply(fsm.PutUser{Name: "ann", Scope: api.ScopeAdmin, Password: walkPassword()})
+	f.Apply(fsm.PutUser{Name: "ann", Scope: fsm.ScopeAdmin, Password: walkPassword()})
 	var nodes []*Server
 	for _, id := range []string{"n1", "n2", "n3"} {
 		nodes = append(nodes, newServer(t, f, func(o *api.Options) { o.Backend = nodeOf{f, id} }))

@@ -29,7 +29,7 @@ func TestUnknownScopesAreRefused(t *testing.T) {
 	s := newServer(t, f)
 	index := lookup.NewIndex(f)
 	blockRoutes, vmRoutes := blocks.New(s.shared, index), vms.New(s.shared, index)
-	const scope api.Scope = "partner"
+	const scope fsm.Scope = "partner"
 	c := &api.Caller{Actor: "token:partner", Scope: scope}
 	ctx := api.WithCaller(t.Context(), c)
 

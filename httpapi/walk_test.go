@@ -58,8 +58,8 @@ func mayUse() map[string]string {
 }
 
 // letter returns the letter of a scope in mayUse.
-func letter(s api.Scope) string {
-	if s == api.ScopeAuditor {
+func letter(s fsm.Scope) string {
+	if s == fsm.ScopeAuditor {
 		return "u"
 	}
 	if s == fsm.ScopeBlocker {
@@ -107,9 +107,9 @@ func walked(t *testing.T) (f *apitest.Fleet, who []credential) {
 	f.Form()
 	f.Admit("n2")
 	f.Apply(fsm.CreateJoinToken{ID: "b1", Hash: [32]byte{1}, TTL: time.Minute})
-	f.Apply(fsm.CreateToken{Name: "feed", Scope: api.ScopeViewer, Hash: [32]byte{1}})
-	f.Apply(fsm.PutUser{Name: "feed", Scope: api.ScopeViewer, Password: walkPassword()})
-	token := func(name string, scope api.Scope, end time.Time) string {
+	f.Apply(fsm.CreateToken{Name: "feed", Scope: fsm.ScopeViewer, Hash: [32]byte{1}})
+	f.Apply(fsm.PutUser{Name: "feed", Scope: fsm.ScopeViewer, Password: walkPassword()})
+	token := func(name string, scope fsm.Scope, end time.Time) string {
 		text := name + "-of-the-walk"
 		f.Apply(fsm.CreateToken{Name: name, Scope: scope, Hash: sha256.Sum256([]byte(text)), ExpiresAt: end})
 		return text
@@ -118,7 +118,7 @@ func walked(t *testing.T) (f *apitest.Fleet, who []credential) {
 	for _, scope := range fsm.Scopes() {
 		who = append(who, credential{name: "scope " + string(scope), class: letter(scope), token: token(string(scope), scope, time.Time{})})
 	}
-	session := func(name string, scope api.Scope) string {
+	session := func(name string, scope fsm.Scope) string {
 		text := name + "-of-the-walk"
 		u := f.Apply(fsm.PutUser{Name: name, Scope: scope, Password: walkPassword()}).User
 		f.Apply(fsm.CreateSession{ID: name, Hash: sha256.Sum256([]byte(text)), User: name, UserRevision: u.Revision,
@@ -130,15 +130,15 @@ func walked(t *testing.T) (f *apitest.Fleet, who []credential) {
 		who = append(who, credential{name: "a session of scope " + string(scope), class: letter(scope), token: "-", cookie: secret},
 			credential{name: "a forged request, scope " + string(scope), class: letter(scope), token: "-", cookie: secret, bare: true})
 	}
-	who = append(who, credential{name: "a session that was ended", class: "-", token: "-", cookie: session("gone", api.ScopeAdmin)})
+	who = append(who, credential{name: "a session that was ended", class: "-", token: "-", cookie: session("gone", fsm.ScopeAdmin)})
 	f.Apply(fsm.EndSessions{ID: "gone"})
-	who = append(who, credential{name: "a session of a changed user", class: "-", token: "-", cookie: session("changed", api.ScopeAdmin)})
-	f.Apply(fsm.PutUser{Name: "changed", Scope: api.ScopeOperator})
+	who = append(who, credential{name: "a session of a changed user", class: "-", token: "-", cookie: session("changed", fsm.ScopeAdmin)})
+	f.Apply(fsm.PutUser{Name: "changed", Scope: fsm.ScopeOperator})
 	who = append(who, credential{name: "the secret of a session as a token", class: "-", token: "user-admin-of-the-walk"},
 		credential{name: "a token in a cookie", class: "-", token: "-", cookie: "admin-of-the-walk"})
-	who = append(who, credential{name: "a deleted token", class: "-", token: token("deleted", api.ScopeAdmin, time.Time{})})
+	who = append(who, credential{name: "a deleted token", class: "-", token: token("deleted", fsm.ScopeAdmin, time.Time{})})
 	f.Apply(fsm.DeleteToken{Name: "deleted"})
-	who = append(who, credential{name: "an expired token", class: "-", token: token("expired", api.ScopeAdmin, time.Now().Add(time.Minute))})
+	who = append(who, credential{name: "an expired token", class: "-", token: token("expired", fsm.ScopeAdmin, time.Now().Add(time.Minute))})
 	f.Later(time.Hour)                                       // ends the token that expires after a minute, but no session
 	f.Apply(fsm.PutAccount{ID: "alice", Note: "a customer"}) // any command brings the later time into the state
 	return f, who
@@ -350,11 +350,11 @@ func TestTheTableIsNotGenerous(t *testing.T) {
 			}
 		}
 	}
-	for _, bad := range [][2]api.Scope{
-		{"", api.ScopeViewer}, {api.ScopeAdmin, ""}, {api.ScopeAdmin, "root"}, {"root", api.ScopeAny}, {api.ScopeMetrics, api.ScopeViewer},
-		{api.ScopeOperator, api.ScopeAdmin},
-		{api.ScopeViewer, api.ScopeOperator}, {api.ScopeBilling, api.ScopeOperator}, {api.ScopeBilling, api.ScopeViewer},
-		{api.ScopeBilling, api.ScopeMetrics},
+	for _, bad := range [][2]fsm.Scope{
+		{"", fsm.ScopeViewer}, {fsm.ScopeAdmin, ""}, {fsm.ScopeAdmin, "root"}, {"root", api.ScopeAny}, {fsm.ScopeMetrics, fsm.ScopeViewer},
+		{fsm.ScopeOperator, fsm.ScopeAdmin},
+		{fsm.ScopeViewer, fsm.ScopeOperator}, {fsm.ScopeBilling, fsm.ScopeOperator}, {fsm.ScopeBilling, fsm.ScopeViewer},
+		{fsm.ScopeBilling, fsm.ScopeMetrics},
 		{"", api.ScopeAny},
 	} {
 		if api.Allows(bad[0], bad[1]) {

@@ -186,7 +186,7 @@ func (f *storyFleet) wire(dir string) *loopGroup {
 	f.meter = parts["quota"].Restrictions[0]
 	featuretest.Open(f.t, f.meter, restrict.Options{Kernel: &f.kernel, Dir: dir})
 	options.Past = feature.Find[feature.History](parts["owners"].Extras).Past
-	options.Routes = append(options.Routes, api.Get("/v1/page", "page", "Connect the customers' page", api.ScopeViewer,
+	options.Routes = append(options.Routes, api.Get("/v1/page", "page", "Connect the customers' page", fsm.ScopeViewer,
 		func(ctx context.Context, fleet api.Fleet, _ *struct{}) (*struct{}, error) {
 			f.page = func(w http.ResponseWriter, r *http.Request) {
 				feature.Find[feature.CustomerSite](parts["customer"].Extras).Customers.Page(fleet, w, r.WithContext(context.WithoutCancel(ctx)))

@@ -28,27 +28,27 @@ const (
 func routes() []api.Route {
 	return []api.Route{
 		api.Handle(api.Operation{
-			Method: http.MethodGet, Path: path, ID: "list-exceptions", Scope: api.ScopeViewer, Billing: true,
+			Method: http.MethodGet, Path: path, ID: "list-exceptions", Scope: fsm.ScopeViewer, Billing: true,
 			Summary: "List the exceptions from blocks on all VMs; billing sees only its own",
 		}, list),
 		api.Handle(api.Operation{
-			Method: http.MethodPost, Path: path, ID: "add-exception", Status: http.StatusCreated, Scope: api.ScopeOperator, Billing: true,
+			Method: http.MethodPost, Path: path, ID: "add-exception", Status: http.StatusCreated, Scope: fsm.ScopeOperator, Billing: true,
 			Summary: "Exempt a VM, an account or a remote network from a block on all VMs",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeVMNotFound, wire.CodeAmbiguous, wire.CodeConflict},
 		}, add),
 		api.Handle(api.Operation{
-			Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-exception", Scope: api.ScopeOperator, Billing: true,
+			Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-exception", Scope: fsm.ScopeOperator, Billing: true,
 			Summary: "End an exception; billing can end only its own", Codes: []wire.Code{wire.CodeNotFound},
 		}, remove),
 		api.Handle(api.Operation{
-			Method: http.MethodPut, Path: "/v1/blocks/{id}/billing", ID: "put-block-billing", Scope: api.ScopeAdmin,
+			Method: http.MethodPut, Path: "/v1/blocks/{id}/billing", ID: "put-block-billing", Scope: fsm.ScopeAdmin,
 			Summary: "Say whether billing may make exceptions from a block on all VMs", Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict},
 		}, sell),
 	}
 }
 
 func isBilling(ctx context.Context, f api.Fleet) bool {
-	return f.Needs(ctx, api.ScopeViewer, "") != nil
+	return f.Needs(ctx, fsm.ScopeViewer, "") != nil
 }
 
 type listInput struct {

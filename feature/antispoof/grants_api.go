@@ -50,12 +50,12 @@ type grantsOutput = feature.Output[allowedMACs]
 func grantRoutes() []api.Route {
 	return []api.Route{
 		api.Handle(api.Operation{
-			Method: http.MethodPost, Path: "/v1/vms/{id}/allowed-macs", ID: "allow-mac", Scope: api.ScopeAdmin,
+			Method: http.MethodPost, Path: "/v1/vms/{id}/allowed-macs", ID: "allow-mac", Scope: fsm.ScopeAdmin,
 			Summary: "Let a VM send from another MAC address despite anti-spoofing",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeTooMany, wire.CodeRevision, wire.CodeUpgrade},
 		}, allowMAC),
 		api.Handle(api.Operation{
-			Method: http.MethodDelete, Path: "/v1/vms/{id}/allowed-macs/{mac}", ID: "disallow-mac", Scope: api.ScopeAdmin,
+			Method: http.MethodDelete, Path: "/v1/vms/{id}/allowed-macs/{mac}", ID: "disallow-mac", Scope: fsm.ScopeAdmin,
 			Summary: "Remove an allowed MAC address from a VM",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeRevision},
 		}, disallowMAC),

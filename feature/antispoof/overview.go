@@ -61,7 +61,7 @@ func (g *antiSpoofer) overview(context.Context, struct{}) *spoofingOverview {
 }
 
 func overviewRoute() api.Route {
-	return api.Get(overviewPath, "list-spoofing", "List the VMs whose packets anti-spoofing drops or reports", api.ScopeViewer,
+	return api.Get(overviewPath, "list-spoofing", "List the VMs whose packets anti-spoofing drops or reports", fsm.ScopeViewer,
 		func(ctx context.Context, f api.Fleet, _ *struct{}) (*feature.Output[spoofingOverview], error) {
 			answers, silent := fanout.Ask(ctx, f, askOverview, struct{}{})
 			out := spoofingOverview{Items: []spoofingVM{}, Silent: silent}

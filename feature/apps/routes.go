@@ -6,11 +6,12 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-func operation(method, path, id, summary string, scope api.Scope, codes ...wire.Code) api.Operation {
+func operation(method, path, id, summary string, scope fsm.Scope, codes ...wire.Code) api.Operation {
 	o := api.Operation{Method: method, Path: path, ID: id, Summary: summary, Scope: scope, Codes: append(codes, wire.CodeNoQuorum)}
 	if method == http.MethodDelete {
 		o.Status = http.StatusNoContent
@@ -20,7 +21,7 @@ func operation(method, path, id, summary string, scope api.Scope, codes ...wire.
 
 // routes returns the routes for people.
 func (s *service) routes() []api.Route {
-	const admin, operator, viewer = api.ScopeAdmin, api.ScopeOperator, api.ScopeViewer
+	const admin, operator, viewer = fsm.ScopeAdmin, fsm.ScopeOperator, fsm.ScopeViewer
 	transfer := operation(http.MethodPost, "/v1/apps/{name}/transfer", "transfer-app",
 		"Give an app to another account, without its variables, output and earlier versions", operator,
 		wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade)
@@ -45,13 +46,13 @@ func (s *service) routes() []api.Route {
 // customerRoutes returns the routes that the token of an account may use as well. Each handler keeps such a caller to his own apps, see
 // customer_access.go.
 func (s *service) customerRoutes() []api.Route {
-	const operator, viewer = api.ScopeOperator, api.ScopeViewer
-	op := func(method, path, id, summary string, scope api.Scope, codes ...wire.Code) api.Operation {
+	const operator, viewer = fsm.ScopeOperator, fsm.ScopeViewer
+	op := func(method, path, id, summary string, scope fsm.Scope, codes ...wire.Code) api.Operation {
 		o := operation(method, path, id, summary, scope, codes...)
 		o.Customers = true
 		return o
 	}
-	get := func(path, id, summary string, scope api.Scope, codes ...wire.Code) api.Operation {
+	get := func(path, id, summary string, scope fsm.Scope, codes ...wire.Code) api.Operation {
 		return api.Operation{Method: http.MethodGet, Path: path, ID: id, Summary: summary, Scope: scope, Codes: codes, Customers: true}
 	}
 	put := op(http.MethodPut, "/v1/apps/{name}", "put-app", "Run an app on machines that others own, or change it", operator,

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -38,16 +39,16 @@ type deleteInput struct {
 
 func routes(now func() time.Time) []api.Route {
 	return []api.Route{
-		api.Get(schedulePath, "backup-schedule", "Show the backup schedule", api.ScopeViewer, getSchedule, wire.CodeNotFound),
+		api.Get(schedulePath, "backup-schedule", "Show the backup schedule", fsm.ScopeViewer, getSchedule, wire.CodeNotFound),
 		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: schedulePath, ID: "put-backup-schedule", Summary: "Create or replace the backup schedule",
-			Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeRevision, wire.CodeUpgrade},
+			Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeRevision, wire.CodeUpgrade},
 		}, putSchedule),
 		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: schedulePath, ID: "delete-backup-schedule", Summary: "Stop scheduled backups, and keep their files",
-			Status: http.StatusNoContent, Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision, wire.CodeUpgrade},
+			Status: http.StatusNoContent, Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision, wire.CodeUpgrade},
 		}, deleteSchedule),
-		api.Get(overview.BackupsPath, "backup-status", "Show the latest scheduled backup of each voter", api.ScopeViewer,
+		api.Get(overview.BackupsPath, "backup-status", "Show the latest scheduled backup of each voter", fsm.ScopeViewer,
 			func(ctx context.Context, f api.Fleet, in *api.ReadInput) (*feature.Output[overview.BackupStatus], error) {
 				view, _, err := f.Read(ctx, *in)
 				if err != nil {

@@ -56,7 +56,7 @@ type sharedClientsInput struct {
 
 func accountRoutes() []api.Route {
 	return []api.Route{api.Handle(api.Operation{
-		Method: http.MethodPut, Path: sharedClientsPath, ID: "put-shared-clients", Scope: api.ScopeAdmin, Status: http.StatusNoContent,
+		Method: http.MethodPut, Path: sharedClientsPath, ID: "put-shared-clients", Scope: fsm.ScopeAdmin, Status: http.StatusNoContent,
 		Summary: "Set whether a billing system shares its client numbers with others", Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision},
 	}, shareClients), trustedNamesRoute()}
 }

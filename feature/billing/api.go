@@ -6,6 +6,7 @@ import (
 	"net/http"
 
 	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -23,12 +24,12 @@ type limitInput struct {
 
 func routes() []api.Route {
 	return []api.Route{
-		api.Get(path, "billing-limit", "Show how many accounts a caller with the role billing may block within an hour", api.ScopeViewer,
+		api.Get(path, "billing-limit", "Show how many accounts a caller with the role billing may block within an hour", fsm.ScopeViewer,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) {
 				return &output{Body: api.BillingRateOf(f.View())}, nil
 			}),
 		api.Handle(api.Operation{
-			Method: http.MethodPut, Path: path, ID: "put-billing-limit", Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+			Method: http.MethodPut, Path: path, ID: "put-billing-limit", Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 			Summary: "Set how many accounts a caller with the role billing may block within an hour",
 		}, func(ctx context.Context, f api.Fleet, in *limitInput) (*output, error) {
 			op := shared.BillingRates.Put(api.BillingLimit, shared.BillingRate(in.Body), nil)

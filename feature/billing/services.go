@@ -43,10 +43,10 @@ type rebindInput struct {
 
 func serviceRoutes() []api.Route {
 	return []api.Route{
-		api.Get(servicesPath, "list-billing-services", "List the services of billing systems, with their VMs", api.ScopeViewer,
+		api.Get(servicesPath, "list-billing-services", "List the services of billing systems, with their VMs", fsm.ScopeViewer,
 			listServices),
 		api.Handle(api.Operation{
-			Method: http.MethodPost, Path: servicesPath + "/{id}/rebind", ID: "rebind-billing-service", Scope: api.ScopeOperator,
+			Method: http.MethodPost, Path: servicesPath + "/{id}/rebind", ID: "rebind-billing-service", Scope: fsm.ScopeOperator,
 			Summary: "Let the next report bind a service to whichever VM it names then",
 			Status:  http.StatusNoContent, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeRevision},
 		}, rebind),

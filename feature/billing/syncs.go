@@ -39,12 +39,12 @@ type forgetInput struct {
 
 func syncRoutes() []api.Route {
 	return []api.Route{
-		api.Get(syncsPath, "list-billing-syncs", "List the syncs, with their last run and problems", api.ScopeViewer,
+		api.Get(syncsPath, "list-billing-syncs", "List the syncs, with their last run and problems", fsm.ScopeViewer,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[billingSyncs], error) {
 				return &feature.Output[billingSyncs]{Body: billingSyncs{syncsOf(f.View())}}, nil
 			}),
 		api.Handle(api.Operation{
-			Method: http.MethodDelete, Path: syncsPath, ID: "forget-billing-sync", Scope: api.ScopeAdmin, Status: http.StatusNoContent,
+			Method: http.MethodDelete, Path: syncsPath, ID: "forget-billing-sync", Scope: fsm.ScopeAdmin, Status: http.StatusNoContent,
 			Summary: "Forget the schedule, problems and services of a sync that is no longer used; its blocks stay",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeRevision},
 		}, forgetSync),

@@ -26,7 +26,7 @@ type trustedNamesInput struct {
 
 func trustedNamesRoute() api.Route {
 	return api.Handle(api.Operation{
-		Method: http.MethodPut, Path: trustedNamesPath, ID: "put-trusted-names", Scope: api.ScopeAdmin, Status: http.StatusNoContent,
+		Method: http.MethodPut, Path: trustedNamesPath, ID: "put-trusted-names", Scope: fsm.ScopeAdmin, Status: http.StatusNoContent,
 		Summary: "Set whether a billing system that matches VMs by name may give them owners and addresses",
 		Codes:   []wire.Code{wire.CodeNotFound, wire.CodeRevision, wire.CodeUpgrade},
 	}, trustNames)

@@ -27,12 +27,12 @@ type output = feature.Output[fleetClock]
 
 func (s *service) routes() []api.Route {
 	return []api.Route{
-		api.Get(showPath, "clock", "Compare the state's time with the voters' clocks", api.ScopeAdmin,
+		api.Get(showPath, "clock", "Compare the state's time with the voters' clocks", fsm.ScopeAdmin,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) {
 				return &output{Body: describe(f.View(), s.node.Now())}, nil
 			}),
 		api.Handle(api.Operation{
-			Method: http.MethodPost, Path: resetPath, ID: "reset-clock", Scope: api.ScopeAdmin,
+			Method: http.MethodPost, Path: resetPath, ID: "reset-clock", Scope: fsm.ScopeAdmin,
 			Codes: []wire.Code{wire.CodeUpgrade, wire.CodeConflict}, Summary: "Set the state's time back to the voters' clocks",
 		}, s.reset),
 	}

@@ -15,7 +15,7 @@ import (
 
 func fixedRoute() api.Route {
 	return api.Get("/v1/fixed", "list-fixed", `List the customers who have pressed "I have fixed it" and are still blocked`,
-		api.ScopeViewer, listFixed)
+		fsm.ScopeViewer, listFixed)
 }
 
 type fixedInput struct {

@@ -52,16 +52,16 @@ type loadLanguageInput struct {
 func languageRoutes() []api.Route {
 	const path = languagesPath + "/{tag}"
 	return []api.Route{
-		api.Get(languagesPath, "list-languages", "List the languages of the texts for customers", api.ScopeViewer, listLanguages),
-		api.Get(path, "export-language", "Export all texts of a language, with English for missing ones", api.ScopeViewer,
+		api.Get(languagesPath, "list-languages", "List the languages of the texts for customers", fsm.ScopeViewer, listLanguages),
+		api.Get(path, "export-language", "Export all texts of a language, with English for missing ones", fsm.ScopeViewer,
 			exportLanguage),
 		api.Handle(api.Operation{
 			Method: http.MethodPost, Path: path, ID: "load-language", Summary: "Load some or all texts of a language; its other texts stay",
-			Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade, wire.CodeConflict},
+			Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade, wire.CodeConflict},
 		}, loadLanguage),
 		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: path, ID: "delete-language", Summary: "Delete the loaded texts of a language",
-			Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict},
+			Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict},
 		}, removeLanguage),
 	}
 }

@@ -27,17 +27,17 @@ const (
 
 func linkRoutes(now func() time.Time) []api.Route {
 	return []api.Route{
-		api.Get(sitePath, "customer-site", "Show the settings of the customer page; url is empty if there is none", api.ScopeViewer,
+		api.Get(sitePath, "customer-site", "Show the settings of the customer page; url is empty if there is none", fsm.ScopeViewer,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[customers.Site], error) {
 				site, _ := customers.KindSite.Get(f.View(), customers.Fleet)
 				return &feature.Output[customers.Site]{Body: site}, nil
 			}),
 		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: sitePath, ID: "put-customer-site", Summary: "Set where and under which name customers see their pages",
-			Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+			Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 		}, putSite),
 		api.Handle(api.Operation{
-			Method: http.MethodPost, Path: "/v1/accounts/{id}/links", ID: "create-customer-link", Scope: api.ScopeOperator, Billing: true,
+			Method: http.MethodPost, Path: "/v1/accounts/{id}/links", ID: "create-customer-link", Scope: fsm.ScopeOperator, Billing: true,
 			Summary: "Make a signed URL of the page of an account", Codes: []wire.Code{wire.CodeConflict},
 		}, func(ctx context.Context, f api.Fleet, in *accountInput) (*feature.Output[customers.Link], error) {
 			link, err := linkFor(ctx, f, in.ID)
@@ -47,7 +47,7 @@ func linkRoutes(now func() time.Time) []api.Route {
 			return &feature.Output[customers.Link]{Body: link}, err
 		}),
 		api.Handle(api.Operation{
-			Method: http.MethodDelete, Path: "/v1/accounts/{id}/links", ID: "revoke-customer-links", Scope: api.ScopeOperator,
+			Method: http.MethodDelete, Path: "/v1/accounts/{id}/links", ID: "revoke-customer-links", Scope: fsm.ScopeOperator,
 			Summary: "Revoke all signed URLs that were made for an account so far", Status: http.StatusNoContent, Codes: []wire.Code{wire.CodeUpgrade},
 		}, func(ctx context.Context, f api.Fleet, in *revokeInput) (*struct{}, error) {
 			revoked := shared.Revocation{Account: in.ID, Until: now().UTC().Add(time.Second)} // the leader's clock may be a little ahead

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -27,15 +28,15 @@ type accountTokens struct {
 func tokenRoutes() []api.Route {
 	const path = "/v1/accounts/{id}/tokens"
 	return []api.Route{
-		api.Get(path, "list-account-tokens", "List the tokens of an account", api.ScopeAuditor, listTokens),
+		api.Get(path, "list-account-tokens", "List the tokens of an account", fsm.ScopeAuditor, listTokens),
 		api.Handle(api.Operation{
-			Method: http.MethodPost, Path: path, ID: "create-account-token", Scope: api.ScopeAdmin, Status: http.StatusCreated,
+			Method: http.MethodPost, Path: path, ID: "create-account-token", Scope: fsm.ScopeAdmin, Status: http.StatusCreated,
 			Summary: "Make a token with which a customer manages their own apps, at the customers' listener",
 			Codes:   []wire.Code{wire.CodeConflict, wire.CodeUpgrade},
 		}, createToken),
 		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: path + "/{token}", ID: "delete-account-token", Summary: "Delete a token of an account",
-			Scope: api.ScopeAdmin, Status: http.StatusNoContent, Codes: []wire.Code{wire.CodeNotFound},
+			Scope: fsm.ScopeAdmin, Status: http.StatusNoContent, Codes: []wire.Code{wire.CodeNotFound},
 		}, deleteToken),
 	}
 }

@@ -44,12 +44,12 @@ type output = feature.Output[harmList]
 
 func (s *service) routes() []api.Route {
 	return []api.Route{
-		api.Get(listPath, "list-harm", "List the known harm that is neither gone nor dismissed", api.ScopeViewer,
+		api.Get(listPath, "list-harm", "List the known harm that is neither gone nor dismissed", fsm.ScopeViewer,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) {
 				return s.list(f.View(), nil), nil
 			}),
 		api.Handle(api.Operation{
-			Method: http.MethodPost, Path: dismissPath, ID: "dismiss-harm", Scope: api.ScopeAdmin,
+			Method: http.MethodPost, Path: dismissPath, ID: "dismiss-harm", Scope: fsm.ScopeAdmin,
 			Codes: []wire.Code{wire.CodeRevision}, Summary: "Stop reporting cases of known harm, and list the remaining ones",
 		}, s.dismiss),
 	}

@@ -31,7 +31,7 @@ func New() feature.Feature {
 			Loops:    loops,
 			Answers:  map[string]fsm.Answerer{topic: answer},
 			Problems: problems(&cfg.Thresholds, s.Now),
-			Routes: []api.Route{api.Get("/v1/health", "health", "Show the load and health of nodes", api.ScopeViewer,
+			Routes: []api.Route{api.Get("/v1/health", "health", "Show the load and health of nodes", fsm.ScopeViewer,
 				health, wire.CodeNotFound)},
 		}
 	}}

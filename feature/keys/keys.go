@@ -32,9 +32,9 @@ func New() feature.Feature {
 			Problems: []feature.Problem{monitor.problem()},
 			Answers:  map[string]fsm.Answerer{topic: answer},
 			Routes: []api.Route{
-				api.Get("/v1/keys", "keys", "Show how far a rotation of all keys is, and which secrets must be changed", api.ScopeAdmin, s.show),
+				api.Get("/v1/keys", "keys", "Show how far a rotation of all keys is, and which secrets must be changed", fsm.ScopeAdmin, s.show),
 				api.Handle(api.Operation{
-					Method: http.MethodPost, Path: "/v1/keys/rotate", ID: "rotate-keys", Scope: api.ScopeAdmin,
+					Method: http.MethodPost, Path: "/v1/keys/rotate", ID: "rotate-keys", Scope: fsm.ScopeAdmin,
 					Codes:   []wire.Code{wire.CodeUpgrade, wire.CodeConflict},
 					Summary: "Begin to replace all keys, unless that is under way",
 				}, s.rotate),

@@ -24,12 +24,12 @@ const (
 func routes(maxBytes int64) []api.Route {
 	changing := []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision}
 	return []api.Route{
-		api.Get("/v1/lists", "list-lists", "List the lists", api.ScopeViewer, listLists),
-		api.Get("/v1/lists/{name}", "get-list", "Show a list", api.ScopeViewer, getList, wire.CodeNotFound),
+		api.Get("/v1/lists", "list-lists", "List the lists", fsm.ScopeViewer, listLists),
+		api.Get("/v1/lists/{name}", "get-list", "Show a list", fsm.ScopeViewer, getList, wire.CodeNotFound),
 		api.Stream(api.Streaming{
 			Operation: api.Operation{
 				Method: http.MethodGet, Path: "/v1/lists/{name}/entries", ID: "list-entries", Summary: "Show what is on a list",
-				Scope:       api.ScopeViewer,
+				Scope:       fsm.ScopeViewer,
 				Codes:       []wire.Code{wire.CodeNotFound},
 				Description: "One address or CIDR on each line, sorted, IPv4 first. PUT takes the same form.",
 			},
@@ -37,7 +37,7 @@ func routes(maxBytes int64) []api.Route {
 		}, listEntries),
 		api.Stream(api.Streaming{
 			Operation: api.Operation{
-				Method: http.MethodPut, Path: "/v1/lists/{name}", ID: "put-list", Summary: "Replace a list, or create it", Scope: api.ScopeOperator,
+				Method: http.MethodPut, Path: "/v1/lists/{name}", ID: "put-list", Summary: "Replace a list, or create it", Scope: fsm.ScopeOperator,
 				Codes: []wire.Code{wire.CodeConflict, wire.CodeRevision}, MaxBody: maxBytes, Description: putDescription, NoSideEffects: true,
 			},
 			Request:     api.Body{Types: map[string]any{"text/plain": nil, "application/json": wire.ListPrefixesRequest{}}},
@@ -46,22 +46,22 @@ func routes(maxBytes int64) []api.Route {
 		}, putList),
 		api.Handle(api.Operation{
 			Method: http.MethodPatch, Path: "/v1/lists/{name}", ID: "patch-list", Summary: "Add and remove entries, or describe a list",
-			Scope: api.ScopeOperator,
+			Scope: fsm.ScopeOperator,
 			Codes: changing, MaxBody: maxPatchBytes,
 		}, patchList),
 		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: "/v1/lists/{name}", ID: "delete-list", Summary: "Delete a list that no block uses",
-			Scope: api.ScopeOperator,
+			Scope: fsm.ScopeOperator,
 			Codes: changing, Status: http.StatusNoContent,
 		}, deleteList),
 		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: "/v1/lists/{name}/source", ID: "put-list-source",
 			Summary: "Let the leader load a list from a file or a URL",
-			Scope:   api.ScopeAdmin, Codes: changing, Secret: true,
+			Scope:   fsm.ScopeAdmin, Codes: changing, Secret: true,
 		}, putFeed),
 		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: "/v1/lists/{name}/source", ID: "delete-list-source", Summary: "Stop loading a list; its content stays",
-			Scope: api.ScopeAdmin, Codes: changing,
+			Scope: fsm.ScopeAdmin, Codes: changing,
 		}, deleteFeed),
 	}
 }
@@ -201,7 +201,7 @@ func deleteList(ctx context.Context, f api.Fleet, in *deleteListInput) (*deleteL
 		return nil, err
 	}
 	if l, _, ok := f.View().List(in.Name); ok && l.Source != (fsm.ListSource{}) {
-		if p := f.Needs(ctx, api.ScopeAdmin, "to delete a list that is loaded from a source"); p != nil {
+		if p := f.Needs(ctx, fsm.ScopeAdmin, "to delete a list that is loaded from a source"); p != nil {
 			return nil, p
 		}
 	}

@@ -40,7 +40,7 @@ func (in *ForceInput) check(ctx context.Context, f api.Fleet) error {
 	if !in.Force {
 		return nil
 	}
-	p := f.Needs(ctx, api.ScopeAdmin, "force")
+	p := f.Needs(ctx, fsm.ScopeAdmin, "force")
 	if p == nil {
 		return nil
 	}

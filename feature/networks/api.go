@@ -36,10 +36,10 @@ type output = feature.Output[networks]
 
 func routes() []api.Route {
 	return []api.Route{
-		api.Get("/v1/networks", "list-networks", "List the private and the shared networks", api.ScopeViewer,
+		api.Get("/v1/networks", "list-networks", "List the private and the shared networks", fsm.ScopeViewer,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) { return list(f.View()), nil }),
 		api.Handle(api.Operation{
-			Method: http.MethodPost, Path: "/v1/networks", ID: "set-network", Scope: api.ScopeAdmin,
+			Method: http.MethodPost, Path: "/v1/networks", ID: "set-network", Scope: fsm.ScopeAdmin,
 			Codes:   []wire.Code{wire.CodeTooMany, wire.CodeConflict, wire.CodeUpgrade},
 			Summary: "Say that a network is shared by all nodes, or private",
 		}, set),

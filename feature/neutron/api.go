@@ -45,19 +45,19 @@ type output = feature.Output[neutronStatus]
 
 func routes() []api.Route {
 	return []api.Route{
-		api.Get(route, "get-neutron", "Show what is read from Neutron", api.ScopeOperator, get),
+		api.Get(route, "get-neutron", "Show what is read from Neutron", fsm.ScopeOperator, get),
 		api.Handle(api.Operation{
-			Method: http.MethodPut, Path: route, ID: "put-neutron", Scope: api.ScopeAdmin,
+			Method: http.MethodPut, Path: route, ID: "put-neutron", Scope: fsm.ScopeAdmin,
 			Codes:   []wire.Code{wire.CodeUpgrade, wire.CodeRevision},
 			Summary: "Check and store the credential with which the leader reads Neutron",
 		}, put),
 		api.Handle(api.Operation{
-			Method: http.MethodPut, Path: networksRoute, ID: "put-neutron-networks", Scope: api.ScopeAdmin,
+			Method: http.MethodPut, Path: networksRoute, ID: "put-neutron-networks", Scope: fsm.ScopeAdmin,
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeRevision},
 			Summary: "Replace the list of your own networks, and keep the credential",
 		}, putNetworks),
 		api.Handle(api.Operation{
-			Method: http.MethodDelete, Path: route, ID: "delete-neutron", Scope: api.ScopeAdmin,
+			Method: http.MethodDelete, Path: route, ID: "delete-neutron", Scope: fsm.ScopeAdmin,
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict},
 			Summary: "Remove the credential, and the addresses that Neutron has assigned",
 		}, remove),

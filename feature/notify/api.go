@@ -15,9 +15,9 @@ import (
 )
 
 func routes() []api.Route {
-	const admin = api.ScopeAdmin
+	const admin = fsm.ScopeAdmin
 	return []api.Route{
-		api.Get("/v1/notify", "notify-setup", "Show the channels, recipients and rules of notifications", api.ScopeOperator, setup),
+		api.Get("/v1/notify", "notify-setup", "Show the channels, recipients and rules of notifications", fsm.ScopeOperator, setup),
 		api.Put("/v1/notify/gateways/{id}", "put-notify-gateway", "Set a channel for e-mail or SMS", admin, kindChannel.Name(),
 			checkChannel, wire.CodeTooMany).WithSecrets(),
 		api.Put("/v1/notify/recipients/{id}", "put-notify-recipient", "Set a recipient of notifications", admin, kindRecipient.Name(),
@@ -27,17 +27,17 @@ func routes() []api.Route {
 		remove("/v1/notify/recipients/{id}", "delete-notify-recipient", "Delete a recipient that no rule names", kindRecipient.Name()),
 		remove("/v1/notify/rules/{id}", "delete-notify-rule", "Delete a rule", kindRule.Name()),
 		api.Get("/v1/notify/messages", "list-notify-messages", "List sent, waiting and failed notifications, the newest first",
-			api.ScopeOperator, messages),
+			fsm.ScopeOperator, messages),
 		remove("/v1/notify/messages/{id}", "delete-notify-message", "Delete a notification; if it waits, it is not sent", kindMessage.Name()),
 		api.Handle(api.Operation{
 			Method: http.MethodPost, Path: "/v1/notify/messages/{id}/retry", ID: "retry-notify-message",
-			Summary: "Retry a failed notification", Scope: api.ScopeOperator, Status: http.StatusNoContent,
+			Summary: "Retry a failed notification", Scope: fsm.ScopeOperator, Status: http.StatusNoContent,
 			Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision},
 		}, retry),
 		api.Handle(api.Operation{
 			Method: http.MethodPost, Path: "/v1/notify/recipients/{id}/test", ID: "test-notify-recipient",
 			Summary: "Send a test notification, and return the response of the channel",
-			Scope:   api.ScopeOperator, Codes: []wire.Code{wire.CodeNotFound, wire.CodeTooMany, wire.CodeNoQuorum},
+			Scope:   fsm.ScopeOperator, Codes: []wire.Code{wire.CodeNotFound, wire.CodeTooMany, wire.CodeNoQuorum},
 		}, sendTest),
 	}
 }
@@ -106,7 +106,7 @@ type removeOutput struct{ api.WriteHeaders }
 // remove returns the route that deletes an object of a kind.
 func remove(path, id, summary, kind string) api.Route {
 	return api.Handle(api.Operation{
-		Method: http.MethodDelete, Path: path, ID: id, Summary: summary, Scope: api.ScopeAdmin, Status: http.StatusNoContent,
+		Method: http.MethodDelete, Path: path, ID: id, Summary: summary, Scope: fsm.ScopeAdmin, Status: http.StatusNoContent,
 		Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision},
 	}, func(ctx context.Context, f api.Fleet, in *removeInput) (*removeOutput, error) {
 		rev, err := in.Revision()

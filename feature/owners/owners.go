@@ -38,7 +38,7 @@ func New() feature.Feature {
 			Extras:   feature.Extras{feature.History{Past: p}},
 			VMDetail: api.Detail(p.detail),
 			Routes: []api.Route{api.Get(
-				"/v1/owners", "owners", "Show who had an address or a VM, and when", api.ScopeViewer, p.list, wire.CodeAmbiguous,
+				"/v1/owners", "owners", "Show who had an address or a VM, and when", fsm.ScopeViewer, p.list, wire.CodeAmbiguous,
 			)},
 			// In an hour, up to one object a second is added. Then the leader joins small ones.
 		}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -22,26 +23,26 @@ const (
 func routes() []api.Route {
 	return []api.Route{
 		api.Handle(api.Operation{
-			Method: http.MethodGet, Path: "/v1/account-names", ID: "list-account-names", Scope: api.ScopeViewer, Billing: true,
+			Method: http.MethodGet, Path: "/v1/account-names", ID: "list-account-names", Scope: fsm.ScopeViewer, Billing: true,
 			Summary: "Look up the names of accounts",
 		}, listNames),
 		api.Get("/v1/accounts/{id}/profile", "get-account-profile", "Show an account's contact data, which may be empty",
-			api.ScopeOperator, getProfile),
+			fsm.ScopeOperator, getProfile),
 		api.Handle(api.Operation{
-			Method: http.MethodPost, Path: profilesPath, ID: "set-account-profiles", Scope: api.ScopeOperator, Billing: true,
+			Method: http.MethodPost, Path: profilesPath, ID: "set-account-profiles", Scope: fsm.ScopeOperator, Billing: true,
 			Summary: "Set the name, e-mail address and language of accounts", Secret: true, NoSideEffects: true,
 			Description: "A missing field stays, and an empty one is cleared. For staff, one wrong item refuses the request. " +
 				"For the role billing, an invalid value is stored as empty and listed in problems.",
 			Codes: []wire.Code{wire.CodeUpgrade, wire.CodeRevision},
 		}, setProfiles),
 		api.Handle(api.Operation{
-			Method: http.MethodPost, Path: erasePath, ID: "erase-account-profiles", Scope: api.ScopeOperator,
+			Method: http.MethodPost, Path: erasePath, ID: "erase-account-profiles", Scope: fsm.ScopeOperator,
 			Summary: "Erase the contact data of accounts", Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision},
 		}, eraseProfiles),
 		api.Get(frozenPath, "list-frozen-account-profiles", "List the contact data that overrides billing, but may come from an import",
-			api.ScopeOperator, listFrozen),
+			fsm.ScopeOperator, listFrozen),
 		api.Handle(api.Operation{
-			Method: http.MethodPost, Path: frozenPath, ID: "resolve-frozen-account-profiles", Scope: api.ScopeOperator,
+			Method: http.MethodPost, Path: frozenPath, ID: "resolve-frozen-account-profiles", Scope: fsm.ScopeOperator,
 			Summary: "Release frozen contact data to billing, or keep it", Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision},
 		}, resolveFrozen),
 	}

@@ -45,7 +45,7 @@ func setProfiles(ctx context.Context, f api.Fleet, in *setInput) (*feature.Outpu
 	}
 	p := plan{view: view, origin: fromEdit}
 	switch {
-	case f.Needs(ctx, api.ScopeOperator, "") != nil:
+	case f.Needs(ctx, fsm.ScopeOperator, "") != nil:
 		p.origin, p.billing, in.Key = fromBilling, f.Caller(ctx), ""
 	case in.Body.Import:
 		p.origin = fromImport

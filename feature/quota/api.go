@@ -33,11 +33,11 @@ type handlers struct {
 func (a *handlers) routes() []api.Route {
 	on := func(method, below, id, summary string) api.Operation {
 		o := api.Operation{
-			Method: method, Path: path + below, ID: id, Summary: summary, Scope: api.ScopeViewer, Billing: true,
+			Method: method, Path: path + below, ID: id, Summary: summary, Scope: fsm.ScopeViewer, Billing: true,
 			Codes: []wire.Code{wire.CodeNotFound, wire.CodeVMNotFound, wire.CodeAmbiguous},
 		}
 		if method != http.MethodGet {
-			o.Scope, o.Codes = api.ScopeOperator, append(o.Codes, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade)
+			o.Scope, o.Codes = fsm.ScopeOperator, append(o.Codes, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade)
 		}
 		return o
 	}

@@ -25,7 +25,7 @@ const invoicePath = "/v1/traffic-invoice"
 
 func (a *handlers) invoiceRoutes() []api.Route {
 	read := func(path, id, summary string) api.Operation {
-		return api.Operation{Method: http.MethodGet, Path: path, ID: id, Summary: summary, Scope: api.ScopeViewer, Billing: true}
+		return api.Operation{Method: http.MethodGet, Path: path, ID: id, Summary: summary, Scope: fsm.ScopeViewer, Billing: true}
 	}
 	return []api.Route{
 		api.Handle(read(invoicePath, "traffic-invoice", "List each customer's allowance, traffic and excess, in their own period"), a.invoice),
@@ -38,7 +38,7 @@ func (a *handlers) invoiceRoutes() []api.Route {
 		api.Handle(read(countingPath, "traffic-counting", "Show whether public traffic is counted"), showCounting),
 		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: countingPath, ID: "put-traffic-counting", Summary: "Count public traffic also without a quota",
-			Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+			Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 		}, putCounting),
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 	"github.com/palisade/palisade/feature/quota/internal/statements"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/console"
@@ -32,7 +33,7 @@ const (
 func (a *handlers) sampleRoutes() []api.Route {
 	return []api.Route{api.Stream(api.Streaming{
 		Operation: api.Operation{
-			Method: http.MethodGet, Path: samplesPath + ".csv", ID: "traffic-samples-csv", Scope: api.ScopeViewer, Billing: true,
+			Method: http.MethodGet, Path: samplesPath + ".csv", ID: "traffic-samples-csv", Scope: fsm.ScopeViewer, Billing: true,
 			Summary: "Get the five-minute samples behind a customer's invoice as CSV", Codes: []wire.Code{wire.CodeNotFound},
 		},
 		Response:     api.Body{Description: "The samples", Types: map[string]any{"text/csv": nil}},

@@ -25,7 +25,7 @@ const statementsPath = "/v1/traffic-statements"
 func (a *handlers) statementRoutes() []api.Route {
 	read := func(below, id, summary string, codes ...wire.Code) api.Operation {
 		return api.Operation{
-			Method: http.MethodGet, Path: statementsPath + below, ID: id, Summary: summary, Scope: api.ScopeViewer, Billing: true,
+			Method: http.MethodGet, Path: statementsPath + below, ID: id, Summary: summary, Scope: fsm.ScopeViewer, Billing: true,
 			Codes: append(codes, wire.CodeNotReady),
 		}
 	}

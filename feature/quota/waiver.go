@@ -6,6 +6,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/quota/internal/state"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/console"
@@ -17,11 +18,11 @@ func waiverRoutes() []api.Route {
 	return []api.Route{
 		api.Handle(api.Operation{
 			Method: http.MethodGet, Path: waiverPath, ID: "traffic-waiver", Summary: "Show which traffic is waived",
-			Scope: api.ScopeViewer, Billing: true,
+			Scope: fsm.ScopeViewer, Billing: true,
 		}, showWaiver),
 		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: waiverPath, ID: "put-traffic-waiver", Summary: "Choose which traffic is waived from now on",
-			Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+			Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 		}, putWaiver),
 	}
 }

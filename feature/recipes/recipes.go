@@ -48,12 +48,12 @@ func New() feature.Feature {
 	return feature.Feature{Name: "recipes", New: func(feature.Node) feature.Parts {
 		return feature.Parts{Routes: []api.Route{
 			api.Get(
-				"/v1/recipes", "list-recipes", "List the recipes that users have added to the block dialog", api.ScopeViewer, list,
+				"/v1/recipes", "list-recipes", "List the recipes that users have added to the block dialog", fsm.ScopeViewer, list,
 			),
-			api.Put("/v1/recipes/{id}", "put-recipe", "Create or replace a recipe", api.ScopeOperator, kindRecipe.Name(), check),
+			api.Put("/v1/recipes/{id}", "put-recipe", "Create or replace a recipe", fsm.ScopeOperator, kindRecipe.Name(), check),
 			api.Handle(api.Operation{
 				Method: http.MethodDelete, Path: "/v1/recipes/{id}", ID: "delete-recipe", Summary: "Delete a recipe", Status: http.StatusNoContent,
-				Scope: api.ScopeOperator, Codes: []wire.Code{wire.CodeNotFound, wire.CodeUpgrade},
+				Scope: fsm.ScopeOperator, Codes: []wire.Code{wire.CodeNotFound, wire.CodeUpgrade},
 			}, remove),
 		}}
 	}}

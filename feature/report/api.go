@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/report/internal/parse"
 	"github.com/palisade/palisade/feature/report/internal/record"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 )
@@ -21,14 +22,14 @@ const settingsPath = "/v1/report-settings"
 func (d *desk) routes() []api.Route {
 	post := func(path, id, summary string) api.Operation {
 		return api.Operation{
-			Method: http.MethodPost, Path: path, ID: id, Summary: summary, Scope: api.ScopeOperator,
+			Method: http.MethodPost, Path: path, ID: id, Summary: summary, Scope: fsm.ScopeOperator,
 			Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
 		}
 	}
 	return []api.Route{
 		api.Stream(api.Streaming{
 			Operation: api.Operation{
-				Method: http.MethodPost, Path: "/v1/reports", ID: "add-report", Summary: "Submit an abuse report", Scope: api.ScopeReporter,
+				Method: http.MethodPost, Path: "/v1/reports", ID: "add-report", Summary: "Submit an abuse report", Scope: fsm.ScopeReporter,
 				MaxBody: parse.MaxBytes, Codes: []wire.Code{wire.CodeTooManyReports, wire.CodeUpgrade},
 			},
 			Request: api.Body{Description: "A mail, XARF, or lines of a log", Types: map[string]any{"application/octet-stream": nil}},
@@ -37,8 +38,8 @@ func (d *desk) routes() []api.Route {
 			},
 			ReadTimeout: addTimeout, WriteTimeout: addTimeout, // both include the wait for other mails
 		}, d.add),
-		api.Get("/v1/reports", "list-reports", "List abuse reports, the newest first", api.ScopeOperator, list),
-		api.Get("/v1/reports/{id}", "get-report", "Show an abuse report with its text", api.ScopeOperator, show, wire.CodeNotFound),
+		api.Get("/v1/reports", "list-reports", "List abuse reports, the newest first", fsm.ScopeOperator, list),
+		api.Get("/v1/reports/{id}", "get-report", "Show an abuse report with its text", fsm.ScopeOperator, show, wire.CodeNotFound),
 		originalRoute(),
 		api.Handle(post("/v1/reports/{id}/assign", "assign-report", "Say which address and time a report is about, and check it"), assign),
 		api.Handle(post("/v1/reports/{id}/dismiss", "dismiss-report", "Say that nothing has to be done about a report"), dismiss),
@@ -47,13 +48,13 @@ func (d *desk) routes() []api.Route {
 		api.Handle(post("/v1/incidents/{id}/close", "close-case", "Close a case; the blocks of its policy end by themselves"),
 			d.closeCase),
 		api.Get("/v1/incidents/{id}/urls", "get-case-urls", "List the URLs that the customer is shown once a case is confirmed",
-			api.ScopeOperator, showURLs, wire.CodeNotFound),
-		api.Get(settingsPath, "report-settings", "Show how long reports are kept, and when their cases are closed", api.ScopeViewer,
+			fsm.ScopeOperator, showURLs, wire.CodeNotFound),
+		api.Get(settingsPath, "report-settings", "Show how long reports are kept, and when their cases are closed", fsm.ScopeViewer,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[reportSettings], error) {
 				return &feature.Output[reportSettings]{Body: settingsOf(f.View())}, nil
 			}),
 		api.Handle(api.Operation{
-			Method: http.MethodPatch, Path: settingsPath, ID: "patch-report-settings", Scope: api.ScopeAdmin,
+			Method: http.MethodPatch, Path: settingsPath, ID: "patch-report-settings", Scope: fsm.ScopeAdmin,
 			Summary: "Set how long reports are kept, and when their cases are closed", Codes: []wire.Code{wire.CodeUpgrade},
 		}, putSettings),
 	}
@@ -100,7 +101,7 @@ func (d *desk) add(ctx context.Context, f api.Fleet, _ *struct{}, w http.Respons
 		return err
 	}
 	audit := sync.OnceValue(func() error { return f.Record(ctx, "") })
-	byStaff := f.Needs(ctx, api.ScopeOperator, "") == nil
+	byStaff := f.Needs(ctx, fsm.ScopeOperator, "") == nil
 	report, err := d.take(ctx, data, submission{id: id, leader: leader, byStaff: byStaff, audit: audit})
 	if err != nil {
 		return err
@@ -174,5 +175,5 @@ func adminsOnly(ctx context.Context, f api.Fleet, kind string) *wire.Problem {
 	if !isUrgentCase(kind) {
 		return nil
 	}
-	return f.Needs(ctx, api.ScopeAdmin, "to decide about a notice of child abuse")
+	return f.Needs(ctx, fsm.ScopeAdmin, "to decide about a notice of child abuse")
 }

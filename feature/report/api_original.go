@@ -13,7 +13,7 @@ import (
 func originalRoute() api.Route {
 	return api.Stream(api.Streaming{
 		Operation: api.Operation{
-			Method: http.MethodGet, Path: "/v1/reports/{id}/original", ID: "get-report-original", Scope: api.ScopeOperator,
+			Method: http.MethodGet, Path: "/v1/reports/{id}/original", ID: "get-report-original", Scope: fsm.ScopeOperator,
 			Summary: "Download an abuse report as it came, with its attachments", Codes: []wire.Code{wire.CodeNotFound},
 		},
 		Response: api.Body{
@@ -64,7 +64,7 @@ func download(ctx context.Context, f api.Fleet, in *idInput, w http.ResponseWrit
 	}
 	suffix := ".eml"
 	if content.AdminsOnly || r.Kind == string(parse.ChildAbuse) {
-		if refused := f.Needs(ctx, api.ScopeAdmin, "to read a notice of child abuse"); refused != nil {
+		if refused := f.Needs(ctx, fsm.ScopeAdmin, "to read a notice of child abuse"); refused != nil {
 			return refused
 		}
 		if err := f.Record(ctx, "restricted notice"); err != nil {

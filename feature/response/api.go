@@ -22,22 +22,22 @@ func routes(steps func() []feature.Step) []api.Route {
 		return body.checkFor(f, id, steps())
 	}
 	return append([]api.Route{
-		api.Get("/v1/policies", "list-policies", "List what follows an incident", api.ScopeViewer,
+		api.Get("/v1/policies", "list-policies", "List what follows an incident", fsm.ScopeViewer,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[Policies], error) {
 				out := listPolicies(f.View(), steps())
 				out.Recommended = recommendedPolicies()
 				return &feature.Output[Policies]{Body: out}, nil
 			}),
-		api.Put("/v1/policies/{id}", "put-policy", "Create or replace a policy", api.ScopeAdmin, kindPolicy.Name(), checkPolicy,
+		api.Put("/v1/policies/{id}", "put-policy", "Create or replace a policy", fsm.ScopeAdmin, kindPolicy.Name(), checkPolicy,
 			wire.CodeNotFound, wire.CodeAmbiguous),
 		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: "/v1/policies/{id}", ID: "delete-policy", Summary: "Remove a policy; its blocks end by themselves",
-			Status: http.StatusNoContent, Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision, wire.CodeUpgrade},
+			Status: http.StatusNoContent, Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision, wire.CodeUpgrade},
 		}, deletePolicy),
 		api.Handle(api.Operation{
 			Method: http.MethodPost, Path: "/v1/policies/{id}/preview", ID: "preview-policy", NoSideEffects: true,
 			Summary: "Say what a policy would have done in the last days, and change nothing",
-			Scope:   api.ScopeViewer, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous},
+			Scope:   fsm.ScopeViewer, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous},
 		}, func(_ context.Context, f api.Fleet, in *previewInput) (*feature.Output[PolicyPreview], error) {
 			if _, err := checkPolicy(f, in.ID, &in.Body); err != nil {
 				return nil, err
@@ -47,7 +47,7 @@ func routes(steps func() []feature.Step) []api.Route {
 				now.AddDate(0, 0, -in.Days), now)}, nil
 		}),
 		api.Get("/v1/answers", "list-answers", "List what policies did or propose to do about incidents, the newest first",
-			api.ScopeViewer, listResponses),
+			fsm.ScopeViewer, listResponses),
 		settleRoute("accept", "Accept what a policy proposes: its blocks are put on the VM"),
 		settleRoute("decline", "Decline what a policy proposes, or stop it; its blocks end by themselves"),
 	}, startRoutes()...)
@@ -201,7 +201,7 @@ type responseInput struct {
 // settleRoute returns the route that accepts or declines the proposal of a policy.
 func settleRoute(verb, summary string) api.Route {
 	return api.Handle(api.Operation{
-		Method: http.MethodPost, Path: "/v1/answers/{id}/" + verb, ID: verb + "-answer", Summary: summary, Scope: api.ScopeOperator,
+		Method: http.MethodPost, Path: "/v1/answers/{id}/" + verb, ID: verb + "-answer", Summary: summary, Scope: fsm.ScopeOperator,
 		Codes: []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
 	}, func(ctx context.Context, f api.Fleet, in *responseInput) (*feature.Output[ListedAnswer], error) {
 		o, known := kindResponse.Object(f.View(), in.ID)

@@ -17,7 +17,7 @@ import (
 func startRoutes() []api.Route {
 	return []api.Route{
 		api.Handle(api.Operation{
-			Method: http.MethodGet, Path: "/v1/answers/{id}/suggestion", ID: "get-suggested-answer", Scope: api.ScopeViewer,
+			Method: http.MethodGet, Path: "/v1/answers/{id}/suggestion", ID: "get-suggested-answer", Scope: fsm.ScopeViewer,
 			Summary: "Show the response that would be started for an incident, or the one that acts already",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeUpgrade},
 		}, func(_ context.Context, f api.Fleet, in *suggestionInput) (*feature.Output[ListedAnswer], error) {
@@ -29,7 +29,7 @@ func startRoutes() []api.Route {
 			return &feature.Output[ListedAnswer]{Body: listed(view, in.ID, a, new(tenancy.Reader))}, nil
 		}),
 		api.Handle(api.Operation{
-			Method: http.MethodPost, Path: "/v1/answers/{id}/start", ID: "start-answer", Scope: api.ScopeOperator,
+			Method: http.MethodPost, Path: "/v1/answers/{id}/start", ID: "start-answer", Scope: fsm.ScopeOperator,
 			Summary: "Respond to an incident now, with the steps of the fleet's policy, or else of the recommended one",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
 		}, startResponse),

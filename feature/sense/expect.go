@@ -50,7 +50,7 @@ type expectInput struct {
 
 func expectRoute() api.Route {
 	return api.Handle(api.Operation{
-		Method: http.MethodPost, Path: "/v1/incidents/{id}/expect", ID: "expect-incident", Scope: api.ScopeOperator,
+		Method: http.MethodPost, Path: "/v1/incidents/{id}/expect", ID: "expect-incident", Scope: fsm.ScopeOperator,
 		Summary: "Mark an incident as expected: end it, lift its response's blocks, and exempt the VM from this kind up to a rate",
 		Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
 	}, expect)
@@ -129,7 +129,7 @@ func (r *expectRequest) grant(ctx context.Context, f api.Fleet, of *Record) (op 
 			return op, api.RefuseField("body.duration", r.Duration, "want a duration, for example 3d")
 		}
 	}
-	if f.Needs(ctx, api.ScopeAdmin, "") != nil {
+	if f.Needs(ctx, fsm.ScopeAdmin, "") != nil {
 		limit := cmp.Or(f.View().Settings().OperatorGrace, fsm.DefaultOperatorGrace)
 		if op.Duration > limit {
 			return op, api.Refuse(wire.CodeForbidden,

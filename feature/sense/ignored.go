@@ -47,15 +47,15 @@ func ignoredDestinations(view *fsm.View) map[string][]detect.Expected {
 
 func ignoredRoutes() []api.Route {
 	return []api.Route{
-		api.Get(ignoredPath, "list-ignored-destinations", "List the destinations that detectors ignore for all VMs", api.ScopeViewer,
+		api.Get(ignoredPath, "list-ignored-destinations", "List the destinations that detectors ignore for all VMs", fsm.ScopeViewer,
 			listIgnored),
 		api.Handle(api.Operation{
-			Method: http.MethodPut, Path: ignoredPath + "/{id}", ID: "put-ignored-destination", Scope: api.ScopeAdmin,
+			Method: http.MethodPut, Path: ignoredPath + "/{id}", ID: "put-ignored-destination", Scope: fsm.ScopeAdmin,
 			Summary: "Have detectors ignore traffic of all VMs to an address or prefix", Codes: []wire.Code{wire.CodeConflict, wire.CodeUpgrade},
 		}, putIgnored),
 		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: ignoredPath + "/{id}", ID: "delete-ignored-destination", Summary: "Stop ignoring a destination",
-			Status: http.StatusNoContent, Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound},
+			Status: http.StatusNoContent, Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound},
 		}, deleteIgnored),
 	}
 }

@@ -67,7 +67,7 @@ func getOne(ctx context.Context, f api.Fleet, in *incidentInput) (*feature.Outpu
 			found = now
 		}
 	}
-	if f.Needs(ctx, api.ScopeOperator, "the log") != nil {
+	if f.Needs(ctx, fsm.ScopeOperator, "the log") != nil {
 		found.Log, found.LogCut, found.LogProblem = nil, false, ""
 	}
 	out := Detailed{listed(f.View(), in.ID, found.Incident, new(tenancy.Reader)), found.Details}

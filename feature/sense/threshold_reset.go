@@ -19,7 +19,7 @@ func resetRoute() api.Route {
 	return api.Handle(api.Operation{
 		Method: http.MethodDelete, Path: "/v1/ceilings/{id}/{kind}", ID: "delete-ceiling",
 		Summary: "Remove a threshold, so that a more general one or the default applies", Status: http.StatusNoContent,
-		Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeRevision},
+		Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeRevision},
 	}, resetThreshold)
 }
 

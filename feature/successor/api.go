@@ -108,10 +108,10 @@ func (w *worker) show(view *fsm.View) *output {
 
 func (w *worker) routes() []api.Route {
 	return []api.Route{
-		api.Get("/v1/successors", "list-successors", "List VMs that have replaced others", api.ScopeViewer,
+		api.Get("/v1/successors", "list-successors", "List VMs that have replaced others", fsm.ScopeViewer,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) { return w.show(f.View()), nil }),
 		api.Handle(api.Operation{
-			Method: http.MethodPut, Path: "/v1/successors", ID: "put-successors", Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+			Method: http.MethodPut, Path: "/v1/successors", ID: "put-successors", Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 			Summary: "Set when blocks, owner and settings of a VM are transferred to its successor without asking",
 		}, w.putFollow),
 		w.decision("accept", stateFollows, "Transfer the blocks, the owner and the settings of the old VM to the new one"),
@@ -141,7 +141,7 @@ type decisionInput struct {
 // decision returns the route by which somebody accepts or declines that all of an old VM is transferred to a new one.
 func (w *worker) decision(verb, state, summary string) api.Route {
 	return api.Handle(api.Operation{
-		Method: http.MethodPost, Path: "/v1/successors/{id}/" + verb, ID: verb + "-successor", Summary: summary, Scope: api.ScopeOperator,
+		Method: http.MethodPost, Path: "/v1/successors/{id}/" + verb, ID: verb + "-successor", Summary: summary, Scope: fsm.ScopeOperator,
 		Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
 	}, func(ctx context.Context, f api.Fleet, in *decisionInput) (*output, error) {
 		vm, refused := f.View().ResolveVM("id", in.ID)

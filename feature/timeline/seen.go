@@ -23,13 +23,13 @@ const (
 
 func seenRoutes() []api.Route {
 	return []api.Route{
-		api.Get(seenPath, "list-seen", "List the acknowledged items of the overview", api.ScopeViewer, listSeen),
+		api.Get(seenPath, "list-seen", "List the acknowledged items of the overview", fsm.ScopeViewer, listSeen),
 		api.Handle(api.Operation{
-			Method: http.MethodPost, Path: seenPath, ID: "mark-seen", Scope: api.ScopeOperator,
+			Method: http.MethodPost, Path: seenPath, ID: "mark-seen", Scope: fsm.ScopeOperator,
 			Summary: "Mark a line as seen, for all staff, for a day or until it gets worse",
 		}, markSeen),
 		api.Handle(api.Operation{
-			Method: http.MethodDelete, Path: seenPath, ID: "unmark-seen", Scope: api.ScopeOperator,
+			Method: http.MethodDelete, Path: seenPath, ID: "unmark-seen", Scope: fsm.ScopeOperator,
 			Summary: "Remove the mark of a line", Codes: []wire.Code{wire.CodeNotFound},
 		}, unmarkSeen),
 	}

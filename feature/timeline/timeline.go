@@ -24,7 +24,7 @@ func New() feature.Feature {
 		return feature.Parts{
 			Routes: append(seenRoutes(), api.Get(
 				"/v1/timeline", "timeline", "Say what happened: incidents, blocks, moves of VMs, problems and logins, the latest first",
-				api.ScopeViewer, new(index).list, wire.CodeAmbiguous,
+				fsm.ScopeViewer, new(index).list, wire.CodeAmbiguous,
 			)),
 			Loops:    []feature.Loop{{Name: "run marker", Run: m.Run}},
 			Leading:  []feature.Loop{{Name: "trouble of nodes", Run: (&witness{node: n}).Run}},
@@ -78,7 +78,7 @@ func (x *index) list(ctx context.Context, f api.Fleet, in *listInput) (*feature.
 		return nil, err
 	}
 	w := walk{audit: f.Audit(), view: f.View(), past: f.Past(), about: about, since: since, until: until, limit: in.Limit}
-	w.group, w.services, w.logins = in.Group, f.Services(), f.Needs(ctx, api.ScopeAuditor, "logins") == nil
+	w.group, w.services, w.logins = in.Group, f.Services(), f.Needs(ctx, fsm.ScopeAuditor, "logins") == nil
 	w.index, w.bans = x, in.Ban
 	end := w.view.AuditHead().Seq
 	switch {

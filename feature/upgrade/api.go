@@ -24,17 +24,17 @@ func show(v *fsm.View) *output {
 
 func routes() []api.Route {
 	return []api.Route{
-		api.Get("/v1/upgrade", "upgrade", "Show how far an upgrade of the fleet is", api.ScopeViewer,
+		api.Get("/v1/upgrade", "upgrade", "Show how far an upgrade of the fleet is", fsm.ScopeViewer,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) {
 				return show(f.View()), nil
 			}),
 		api.Handle(api.Operation{
-			Method: http.MethodPost, Path: "/v1/upgrade/finish", ID: "finish-upgrade", Scope: api.ScopeAdmin,
+			Method: http.MethodPost, Path: "/v1/upgrade/finish", ID: "finish-upgrade", Scope: fsm.ScopeAdmin,
 			Codes:   []wire.Code{wire.CodeUpgrade},
 			Summary: "Make an upgrade final: no node can go back to an earlier version",
 		}, finish),
 		api.Handle(api.Operation{
-			Method: http.MethodPut, Path: "/v1/upgrade", ID: "put-upgrade", Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+			Method: http.MethodPut, Path: "/v1/upgrade", ID: "put-upgrade", Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 			Summary: "Set when upgrades become final automatically",
 		}, putTimer),
 	}

@@ -34,10 +34,10 @@ type output = feature.Output[Upstream]
 
 func routes() []api.Route {
 	return []api.Route{
-		api.Get("/v1/upstream", "upstream", "Say which routes were sent to routers outside of the fleet", api.ScopeViewer,
+		api.Get("/v1/upstream", "upstream", "Say which routes were sent to routers outside of the fleet", fsm.ScopeViewer,
 			func(ctx context.Context, f api.Fleet, _ *struct{}) (*output, error) { return show(ctx, f) }),
 		api.Handle(api.Operation{
-			Method: http.MethodPut, Path: "/v1/upstream", ID: "put-upstream", Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
+			Method: http.MethodPut, Path: "/v1/upstream", ID: "put-upstream", Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 			Summary: "Set how many routes are announced at most",
 		}, func(ctx context.Context, f api.Fleet, in *limitInput) (*output, error) {
 			if _, err := f.Propose(ctx, in.WriteInput, kindLimit.Put(ofFleet, in.Body, nil), api.Fields{}); err != nil {
@@ -76,7 +76,7 @@ type routers struct{}
 // Check implements api.Upstream.
 func (routers) Check(ctx context.Context, f api.Fleet, op fsm.AddBlock) error {
 	const field = "body.upstream"
-	if p := f.Needs(ctx, api.ScopeOperator, "upstream"); p != nil {
+	if p := f.Needs(ctx, fsm.ScopeOperator, "upstream"); p != nil {
 		return p
 	}
 	view := f.View()

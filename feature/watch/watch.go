@@ -17,10 +17,10 @@ const path = "/v1/watch-only"
 func New() feature.Feature {
 	return feature.Feature{Name: "watch", Commands: &commands{}, New: func(feature.Node) feature.Parts {
 		return feature.Parts{Routes: []api.Route{
-			api.Get(path, "get-watch-only", "Show whether the fleet only watches, and which nodes enforce", api.ScopeViewer,
+			api.Get(path, "get-watch-only", "Show whether the fleet only watches, and which nodes enforce", fsm.ScopeViewer,
 				func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) { return show(f.View()), nil }),
 			api.Handle(api.Operation{
-				Method: http.MethodPut, Path: path, ID: "put-watch-only", Scope: api.ScopeAdmin,
+				Method: http.MethodPut, Path: path, ID: "put-watch-only", Scope: fsm.ScopeAdmin,
 				Summary: "Make all nodes only watch, or enforce again; they follow within a second",
 			}, set),
 		}}

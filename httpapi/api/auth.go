@@ -22,7 +22,7 @@ import (
 type Caller struct {
 	Actor string // "token:NAME", "unix:UID", "" if the route needs no caller
 	ID    string // see Fleet.CallerID
-	Scope Scope
+	Scope fsm.Scope
 	From  string // "local" on the Unix socket, else the address; for the audit
 	local bool   // root on the Unix socket
 	// workAddress is the address from which root is logged in to the node, as the command says; see wire.HeaderFrom.
@@ -147,7 +147,7 @@ func IdentifyPeer(p Peer) (Caller, *wire.Problem) {
 	if p.UID != 0 && p.UID != uint32(os.Geteuid()) { // Linux uids fit
 		return Caller{}, Refuse(wire.CodeForbidden, "uid %d may not call on the Unix socket; only root may", p.UID)
 	}
-	return Caller{Actor: "unix:" + strconv.FormatUint(uint64(p.UID), 10), Scope: ScopeAdmin, From: "local", local: true}, nil
+	return Caller{Actor: "unix:" + strconv.FormatUint(uint64(p.UID), 10), Scope: fsm.ScopeAdmin, From: "local", local: true}, nil
 }
 
 // authorize returns the caller of a route as far as it is known, and a problem if the request is refused.

@@ -18,12 +18,12 @@ func Billable(b *fsm.Block) bool {
 }
 
 // ReadsAll reports whether callers with the scope may read the whole state, apart from hidden fields. Billing may read a part of it.
-func ReadsAll(scope Scope) bool { return Allows(scope, ScopeViewer) }
+func ReadsAll(scope fsm.Scope) bool { return Allows(scope, fsm.ScopeViewer) }
 
 // MayRead reports whether callers with the scope may read a block. A caller with the scope billing learns of other blocks only that they
 // exist.
-func MayRead(scope Scope, b *fsm.Block) bool {
-	return ReadsAll(scope) || scope == ScopeBilling && Billable(b)
+func MayRead(scope fsm.Scope, b *fsm.Block) bool {
+	return ReadsAll(scope) || scope == fsm.ScopeBilling && Billable(b)
 }
 
 // CallerMayRead reports whether the caller may read a block.
@@ -31,7 +31,7 @@ func CallerMayRead(ctx context.Context, b *fsm.Block) bool { return MayRead(Call
 
 // NotBillable returns the problem for a caller with the scope billing who asks for something that needs another scope. location is where
 // the request has the reason or id; "" if there is no single place.
-func NotBillable(c *Caller, needed Scope, location string, value any) *wire.Problem {
+func NotBillable(c *Caller, needed fsm.Scope, location string, value any) *wire.Problem {
 	p := Refuse(wire.CodeForbidden,
 		"%s has role %q, which is for blocks of the reason unpaid on VMs and accounts, and for owners of VMs; this needs %s",
 		c.Actor, c.Scope, scopesThat(Covering(needed)))
@@ -46,12 +46,12 @@ func NotBillable(c *Caller, needed Scope, location string, value any) *wire.Prob
 // id is never reused, so the result is still right when the op is applied.
 func Permit(c *Caller, op fsm.Op, find func(id string) (*fsm.Block, error)) error {
 	switch {
-	case Allows(c.Scope, ScopeOperator): // authorize has checked the scope of the route
+	case Allows(c.Scope, fsm.ScopeOperator): // authorize has checked the scope of the route
 		return nil
 	case c.ID != "": // see Callers
 		return permitKeyed(c, op)
-	case c.Scope != ScopeBilling:
-		return TooNarrow(c, "this", Covering(ScopeOperator))
+	case c.Scope != fsm.ScopeBilling:
+		return TooNarrow(c, "this", Covering(fsm.ScopeOperator))
 	}
 	one := func(id string) error {
 		b, err := find(id)
@@ -59,7 +59,7 @@ func Permit(c *Caller, op fsm.Op, find func(id string) (*fsm.Block, error)) erro
 			return err
 		}
 		if !Billable(b) {
-			return NotBillable(c, ScopeOperator, "", nil)
+			return NotBillable(c, fsm.ScopeOperator, "", nil)
 		}
 		return nil
 	}
@@ -67,22 +67,22 @@ func Permit(c *Caller, op fsm.Op, find func(id string) (*fsm.Block, error)) erro
 	case fsm.AddBlock:
 		switch {
 		case op.Target.VM == "" && op.Target.Account == "":
-			return NotBillable(c, ScopeOperator, "body.target", op.Target.String())
+			return NotBillable(c, fsm.ScopeOperator, "body.target", op.Target.String())
 		case op.Reason != fsm.ReasonUnpaid:
-			return NotBillable(c, ScopeOperator, "body.reason", op.Reason)
+			return NotBillable(c, fsm.ScopeOperator, "body.reason", op.Reason)
 		case op.RedirectTo.IsValid():
 			// A redirect could send a customer's visitors to any server.
-			return NotBillable(c, ScopeOperator, "body.redirect_to", op.RedirectTo.String())
+			return NotBillable(c, fsm.ScopeOperator, "body.redirect_to", op.RedirectTo.String())
 		case op.Force:
-			return NotBillable(c, ScopeAdmin, "body.force", true)
+			return NotBillable(c, fsm.ScopeAdmin, "body.force", true)
 		}
 		return nil
 	case fsm.LiftReason:
 		switch {
 		case op.Target.VM == "" && op.Target.Account == "":
-			return NotBillable(c, ScopeOperator, "", nil)
+			return NotBillable(c, fsm.ScopeOperator, "", nil)
 		case op.Reason != fsm.ReasonUnpaid:
-			return NotBillable(c, ScopeOperator, "", nil)
+			return NotBillable(c, fsm.ScopeOperator, "", nil)
 		}
 		return nil
 	case fsm.LiftBlock:
@@ -93,7 +93,7 @@ func Permit(c *Caller, op fsm.Op, find func(id string) (*fsm.Block, error)) erro
 		return one(op.ID)
 	case fsm.PatchBlock:
 		if b, err := find(op.ID); err == nil && op.StartsAt != nil && b.State == fsm.BlockPending && op.StartsAt.Before(b.GraceUntil()) {
-			return NotBillable(c, ScopeOperator, "body.starts_at", nil) // staff have granted a grace period
+			return NotBillable(c, fsm.ScopeOperator, "body.starts_at", nil) // staff have granted a grace period
 		}
 		return one(op.ID)
 	case fsm.GrantExemption:
@@ -119,7 +119,7 @@ func Permit(c *Caller, op fsm.Op, find func(id string) (*fsm.Block, error)) erro
 			return nil
 		}
 	}
-	return NotBillable(c, ScopeOperator, "", nil) // fail closed, also for ops that are added later
+	return NotBillable(c, fsm.ScopeOperator, "", nil) // fail closed, also for ops that are added later
 }
 
 // soldByBilling reports whether the scope billing may write objects of this kind. Their routes may restrict it further.

@@ -16,7 +16,7 @@ import (
 // policy of its own, unless the VM is new. sameService is as in fsm.DeclareVM.
 func (p *MistakeCheck) OwnerRefusal(vm *fsm.VM, owner string, sameService bool) *wire.Problem {
 	c, v := p.caller, p.view
-	if c.Scope != ScopeBilling || owner == vm.Owner {
+	if c.Scope != fsm.ScopeBilling || owner == vm.Owner {
 		return nil
 	}
 	for _, account := range []string{vm.ConfirmedOwner(), owner} {
@@ -28,23 +28,23 @@ func (p *MistakeCheck) OwnerRefusal(vm *fsm.VM, owner string, sameService bool) 
 				return ProblemAt(wire.CodeForbidden,
 					wire.FieldError{Location: "body.owner", Message: "is or was an account that is blocked for another reason", Value: owner},
 					"account %s is blocked for another reason; %s", account,
-					TooNarrow(c, "to give it a VM or take one from it", Covering(ScopeOperator)))
+					TooNarrow(c, "to give it a VM or take one from it", Covering(fsm.ScopeOperator)))
 			}
 		}
 		if hasPolicy(v, account) && hadOwner(v, p.past, vm) && vm.Predecessor == nil {
 			field := wire.FieldError{Location: "body.owner", Message: "is or was an account with a policy of its own", Value: owner}
 			return ProblemAt(wire.CodeForbidden, field, "account %s has a policy of its own, which says what follows an incident; %s",
-				account, TooNarrow(c, "to choose for which VMs it counts", Covering(ScopeOperator)))
+				account, TooNarrow(c, "to choose for which VMs it counts", Covering(fsm.ScopeOperator)))
 		}
 	}
 	if holdsBlockedAddress(v, vm) {
 		field := wire.FieldError{Location: "body.owner", Message: "would end a block on an address of the VM", Value: owner}
 		return ProblemAt(wire.CodeForbidden, field, "an address of VM %s is blocked while its owner has it; %s",
-			vm.ID, TooNarrow(c, "to change the owner", Covering(ScopeOperator)))
+			vm.ID, TooNarrow(c, "to change the owner", Covering(fsm.ScopeOperator)))
 	}
 	if why := endsRestriction(v, vm, sameService); why != "" {
 		field := wire.FieldError{Location: "body.owner", Message: "would end a response to abuse", Value: owner}
-		return ProblemAt(wire.CodeForbidden, field, "VM %s %s; %s", vm.ID, why, TooNarrow(c, "to change the owner", Covering(ScopeOperator)))
+		return ProblemAt(wire.CodeForbidden, field, "VM %s %s; %s", vm.ID, why, TooNarrow(c, "to change the owner", Covering(fsm.ScopeOperator)))
 	}
 	return p.mayCutOff(vm, owner)
 }

@@ -106,7 +106,7 @@ func (p *MistakeCheck) blockedBy(actor string) map[string]bool {
 // exceedsRate returns a refusal if a caller with the scope billing would block more accounts than allowed. The blocks of one request count
 // together.
 func (p *MistakeCheck) exceedsRate(add fsm.AddBlock) *fsm.Error {
-	if p.caller.Scope != ScopeBilling {
+	if p.caller.Scope != fsm.ScopeBilling {
 		return nil
 	}
 	accounts := p.blockedBy(p.caller.Actor)

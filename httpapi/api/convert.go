@@ -100,7 +100,7 @@ func TargetGone(v *fsm.View, b *fsm.Block) bool {
 
 // WireVM converts a VM for callers with the scope, with the blocks that apply to it in the view. members has a reply for each member, see
 // Unasked.
-func (s *Shared) WireVM(v *fsm.View, vm *fsm.VM, scope Scope, members []*receipts.Reply) wire.VM {
+func (s *Shared) WireVM(v *fsm.View, vm *fsm.VM, scope fsm.Scope, members []*receipts.Reply) wire.VM {
 	out := wire.VM{
 		ID: vm.ID, Name: vm.Name, Kind: vm.Kind, Node: vm.Node, Destination: vm.Destination,
 		Owner: vm.ConfirmedOwner(), DoNotBlockUntil: vm.DoNotBlockUntil, SourceGuard: cmp.Or(string(vm.SourceGuard), string(fsm.SourceReset)),
@@ -186,7 +186,7 @@ func ShowList(v *fsm.View, l *fsm.List) wire.List {
 }
 
 // WireAccount converts an account for callers with the scope.
-func WireAccount(v *fsm.View, a *fsm.Account, scope Scope) wire.Account {
+func WireAccount(v *fsm.View, a *fsm.Account, scope fsm.Scope) wire.Account {
 	out := wire.Account{
 		ID: a.ID, DoNotBlockUntil: a.DoNotBlockUntil, Note: a.Note, Actor: a.Actor, Revision: a.Revision, Blocks: []string{},
 		Label: AccountLabel(v, a.ID),

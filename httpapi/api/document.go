@@ -15,6 +15,7 @@ import (
 	"github.com/danielgtaylor/huma/v2/adapters/humachi"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -38,7 +39,7 @@ func (rt Route) describe(op *huma.Operation, schemas huma.Registry) {
 	switch {
 	case op.Method != http.MethodGet:
 		codes = append(codes, wire.CodeKeyUsed, wire.CodeNoQuorum, wire.CodeUnknownOutcome)
-	case rt.o.Scope == ScopeViewer && !rt.stream: // the caller can demand an answer with all earlier writes, which needs a quorum
+	case rt.o.Scope == fsm.ScopeViewer && !rt.stream: // the caller can demand an answer with all earlier writes, which needs a quorum
 		codes = append(codes, wire.CodeNoQuorum)
 	}
 	if op.Method == http.MethodPost || op.Method == http.MethodPut || op.Method == http.MethodPatch {
@@ -70,7 +71,7 @@ func (rt Route) scopeText() string {
 	case rt.o.Scope == ScopeLocal:
 		return "none; only root on the node itself, by the agent's Unix socket"
 	case rt.billingInPart:
-		return scopesThat(func(s Scope) bool { return Allows(s, rt.o.Scope) }) + "; billing for what concerns unpaid VMs and accounts"
+		return scopesThat(func(s fsm.Scope) bool { return Allows(s, rt.o.Scope) }) + "; billing for what concerns unpaid VMs and accounts"
 	}
 	return scopesThat(rt.admits)
 }
@@ -251,7 +252,7 @@ func (s *Shared) ownRoutes() []Route {
 		NewRoute(Operation{Method: http.MethodGet, Path: "/openapi.json", ID: "openapi", Scope: ScopeOpen,
 			Summary: "This document"},
 			s.serveDocument, Answers(Body{Description: "OpenAPI 3.1", Types: map[string]any{"application/openapi+json": nil}})),
-		NewRoute(Operation{Method: http.MethodGet, Path: "/metrics", ID: "metrics", Scope: ScopeMetrics,
+		NewRoute(Operation{Method: http.MethodGet, Path: "/metrics", ID: "metrics", Scope: fsm.ScopeMetrics,
 			Summary: "Prometheus metrics"},
 			func(context.Context, *struct{}) (*Raw, error) { return AnswerWith(scrape.ServeHTTP), nil },
 			Answers(Body{Description: "Prometheus text format", Types: map[string]any{"text/plain": nil}})),

@@ -12,7 +12,7 @@ import (
 )
 
 // Get returns a GET route. The fields of In have path and query tags, and Out has a field Body. Callers need at least the given scope.
-func Get[In, Out any](path, id, summary string, scope Scope, answer func(ctx context.Context, f Fleet, in *In) (*Out, error),
+func Get[In, Out any](path, id, summary string, scope fsm.Scope, answer func(ctx context.Context, f Fleet, in *In) (*Out, error),
 	codes ...wire.Code) Route {
 	return Handle(Operation{Method: http.MethodGet, Path: path, ID: id, Summary: summary, Scope: scope, Codes: codes}, answer)
 }
@@ -31,7 +31,7 @@ type objectInput[B any] struct {
 // sealed.
 //
 // If *B has a method Warn(*fsm.View), that is called on the answer, to add what is not stored.
-func Put[B any](path, id, summary string, scope Scope, kind string, of func(f Fleet, id string, body *B) (object string, err error),
+func Put[B any](path, id, summary string, scope fsm.Scope, kind string, of func(f Fleet, id string, body *B) (object string, err error),
 	codes ...wire.Code) Route {
 	o := Operation{Method: http.MethodPut, Path: path, ID: id, Summary: summary, Scope: scope,
 		Codes: append([]wire.Code{wire.CodeRevision, wire.CodeUpgrade}, codes...)}

@@ -64,7 +64,7 @@ func (f Fleet) ReadStrong(ctx context.Context) (*fsm.View, error) { return f.s.S
 func (f Fleet) Leader() string { return f.s.Opts.Backend.Status().Leader }
 
 // Needs returns a problem if the caller's scope does not cover the given one. what names the thing that needs it, for example "force".
-func (f Fleet) Needs(ctx context.Context, scope Scope, what string) *wire.Problem {
+func (f Fleet) Needs(ctx context.Context, scope fsm.Scope, what string) *wire.Problem {
 	c := CallerOf(ctx)
 	if Allows(c.Scope, scope) {
 		return nil

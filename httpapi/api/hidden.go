@@ -20,14 +20,14 @@ import (
 const hiddenQuotes = "quotes"
 
 // Restricted reports whether documents have hidden fields for the scope.
-func Restricted(scope Scope) bool {
-	return !Allows(scope, ScopeOperator) && !Allows(scope, ScopeAuditor)
+func Restricted(scope fsm.Scope) bool {
+	return !Allows(scope, fsm.ScopeOperator) && !Allows(scope, fsm.ScopeAuditor)
 }
 
 // hides reports whether a tag hides its field from callers with a restricted scope. Tags only name the scopes viewer and billing. Any other
 // restricted scope may read no field that has a tag.
-func hides(tag string, scope Scope) bool {
-	return tag != "" && (strings.Contains(tag, string(scope)) || scope != ScopeViewer && scope != ScopeBilling)
+func hides(tag string, scope fsm.Scope) bool {
+	return tag != "" && (strings.Contains(tag, string(scope)) || scope != fsm.ScopeViewer && scope != fsm.ScopeBilling)
 }
 
 // hideFields is a huma transformer that removes what the caller may not read.
@@ -36,7 +36,7 @@ func hideFields(ctx huma.Context, _ string, doc any) (any, error) {
 }
 
 // ShownTo returns a document as callers with the scope may read it. The given one stays as it is.
-func ShownTo[T any](scope Scope, doc T) T {
+func ShownTo[T any](scope fsm.Scope, doc T) T {
 	if !Restricted(scope) {
 		return doc
 	}
@@ -51,7 +51,7 @@ func ShownTo[T any](scope Scope, doc T) T {
 
 // without returns a value without the fields that callers with the scope may not read. It copies what it changes, because parts of a
 // document can be shared with the state.
-func without(scope Scope, v reflect.Value) reflect.Value {
+func without(scope fsm.Scope, v reflect.Value) reflect.Value {
 	if !hasHidden(v.Type()) {
 		return v
 	}

@@ -63,7 +63,7 @@ func (p *MistakeCheck) Refusal(op fsm.Op, force bool, fields func() Fields) *wir
 	var refused *fsm.Error
 	if add, adds := op.(fsm.AddBlock); adds {
 		refused = p.WithAllReasons(add, p.blockRefusal(add))
-	} else if canWiden(op) && (!force || p.caller.Scope == ScopeBilling) {
+	} else if canWiden(op) && (!force || p.caller.Scope == fsm.ScopeBilling) {
 		if refused = p.widens(op); refused != nil {
 			refused.Detail += "; protect the address first, lift the block, or use force"
 		}
@@ -126,7 +126,7 @@ func (p *MistakeCheck) strands(drops func(some []fsm.Administrator) (fsm.Adminis
 		if a.Address == own {
 			continue
 		}
-		if !Allows(p.caller.Scope, ScopeAuditor) { // not every caller may know who has access
+		if !Allows(p.caller.Scope, fsm.ScopeAuditor) { // not every caller may know who has access
 			a.Actor = "somebody"
 		}
 		if len(who) == 0 {

@@ -16,20 +16,6 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// Scope is what a caller may do.
-type Scope = fsm.Scope
-
-// The scopes; package fsm says what each may do.
-const (
-	ScopeAdmin    = fsm.ScopeAdmin
-	ScopeOperator = fsm.ScopeOperator
-	ScopeBilling  = fsm.ScopeBilling
-	ScopeAuditor  = fsm.ScopeAuditor
-	ScopeViewer   = fsm.ScopeViewer
-	ScopeMetrics  = fsm.ScopeMetrics
-	ScopeReporter = fsm.ScopeReporter
-)
-
 // Options configure a Server. Backend is required; a limit of 0 stands for the default in its comment.
 type Options struct {
 	Backend Backend

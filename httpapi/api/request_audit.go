@@ -102,7 +102,7 @@ func (a *requestAudit) lacksRecord(c *Caller) bool {
 
 func (a *requestAudit) write(ctx context.Context, note string, status int) error {
 	kind := kindRoutineRequest
-	if Allows(CallerOf(ctx).Scope, ScopeViewer) {
+	if Allows(CallerOf(ctx).Scope, fsm.ScopeViewer) {
 		kind = kindRequest
 	}
 	op := kind.Put(a.route.o.ID, requestRecord{

@@ -9,16 +9,17 @@ import (
 
 	"github.com/danielgtaylor/huma/v2"
 
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // Operation describes a route.
 type Operation struct {
 	Method, Path string
-	ID, Summary  string // for the OpenAPI document
-	Description  string // optional
-	Status       int    // of success; 200 if it is 0
-	Scope        Scope  // the lowest scope that a caller needs; "" for a route in Callers.Routes
+	ID, Summary  string    // for the OpenAPI document
+	Description  string    // optional
+	Status       int       // of success; 200 if it is 0
+	Scope        fsm.Scope // the lowest scope that a caller needs; "" for a route in Callers.Routes
 	Codes        []wire.Code
 	MaxBody      int64 // in bytes; 0 for the general limit
 	Secret       bool  // the request may have a secret, so problems never repeat its values

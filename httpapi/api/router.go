@@ -15,6 +15,7 @@ import (
 	"github.com/go-chi/chi/v5"
 	"github.com/klauspost/compress/gzhttp"
 
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -150,7 +151,7 @@ func (s *Shared) KeyedHandlers() map[net.Listener]http.Handler {
 }
 
 // MayDo returns the operations that a scope allows.
-func (s *Shared) MayDo(scope Scope) []string {
+func (s *Shared) MayDo(scope fsm.Scope) []string {
 	ids := []string{}
 	for _, rt := range s.Routes {
 		if rt.o.Scope == ScopeOpen || rt.admits(scope) {

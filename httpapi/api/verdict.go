@@ -18,7 +18,7 @@ const maxBlocksNamed = 20
 type Question struct {
 	View    *fsm.View
 	Target  fsm.Target
-	Scope   Scope
+	Scope   fsm.Scope
 	Members []*receipts.Reply
 	Lifted  []*fsm.Block // blocks of a dry run that count as over
 }

@@ -80,7 +80,7 @@ func healthyParts(n feature.Node) feature.Parts {
 			return reconcile.Idle, nil
 		},
 	}
-	o := api.Operation{Method: http.MethodGet, Path: "/v1/trigger/{callback}", ID: "trigger", Scope: api.ScopeViewer, Customers: true}
+	o := api.Operation{Method: http.MethodGet, Path: "/v1/trigger/{callback}", ID: "trigger", Scope: fsm.ScopeViewer, Customers: true}
 	route := api.Handle(o, func(ctx context.Context, f api.Fleet, in *triggerInput) (*feature.Output[uint64], error) {
 		triggerInAgent(ctx, &n, f, in.Callback)
 		return &feature.Output[uint64]{Body: seen.Load()}, nil

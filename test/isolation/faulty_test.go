@@ -104,7 +104,7 @@ func (f *faulty) allParts() feature.Parts {
 			Keys:     func() []nodereport.Key { return after(f, "Reported.Keys", []nodereport.Key{}) },
 		},
 		Problems: []feature.Problem{{Code: f.name, Severity: fsm.Warning, Look: func(time.Time) string { return after(f, "Problems.Look", "") }}},
-		Routes:   f.routes("Routes", api.ScopeViewer),
+		Routes:   f.routes("Routes", fsm.ScopeViewer),
 		VMDetail: api.Detail(func(context.Context, api.Fleet, *fsm.VM) *wire.Target {
 			return after(f, "VMDetail", &wire.Target{})
 		}),
@@ -210,7 +210,7 @@ func (f *faulty) restriction() restrict.Any {
 	})
 }
 
-func (f *faulty) routes(callback string, scope api.Scope) []api.Route {
+func (f *faulty) routes(callback string, scope fsm.Scope) []api.Route {
 	return []api.Route{api.Get("/v1/"+f.name, f.name, "Run a faulty handler", scope,
 		func(context.Context, api.Fleet, *struct{}) (*struct{}, error) {
 			return &struct{}{}, f.noError(callback)

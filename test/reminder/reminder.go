@@ -8,6 +8,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/reconcile"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/util/console"
@@ -20,7 +21,7 @@ func New() feature.Feature {
 		return feature.Parts{
 			Leading: []feature.Loop{{Name: "remind", Run: loop.Run}},
 			Routes: []api.Route{
-				api.Put("/v1/reminders/{id}", "put-reminder", "Set a VM's reminder", api.ScopeOperator, reminders.Name(), objectID),
+				api.Put("/v1/reminders/{id}", "put-reminder", "Set a VM's reminder", fsm.ScopeOperator, reminders.Name(), objectID),
 			},
 		}
 	}}

@@ -108,7 +108,7 @@ func (s *Resource) finishOIDC(ctx context.Context, in *finishOIDCInput) (*redire
 		return nil, api.Refuse(wire.CodeLoginRefused,
 			"the identity provider knows you, but none of your groups has a role here; this node's log shows what the provider has sent")
 	}
-	op := fsm.CreateSession{User: user, DisplayName: who.DisplayName, Scope: api.Scope(who.Scope)}
+	op := fsm.CreateSession{User: user, DisplayName: who.DisplayName, Scope: fsm.Scope(who.Scope)}
 	_, session, err := s.startSession(ctx, op)
 	if err != nil {
 		return nil, err

@@ -7,6 +7,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/promauto"
 
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -37,37 +38,37 @@ func New(shared *api.Shared) *Resource {
 // Routes returns the routes, with the scope that each needs.
 func (s *Resource) Routes() []api.Route {
 	return []api.Route{
-		api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/tokens", ID: "list-tokens", Scope: api.ScopeAuditor,
+		api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/tokens", ID: "list-tokens", Scope: fsm.ScopeAuditor,
 			Summary: "List the API tokens"},
 			s.listTokens),
-		api.NewRoute(api.Operation{Method: http.MethodPost, Path: "/v1/tokens", ID: "create-token", Scope: api.ScopeAdmin,
+		api.NewRoute(api.Operation{Method: http.MethodPost, Path: "/v1/tokens", ID: "create-token", Scope: fsm.ScopeAdmin,
 			Summary: "Create an API token; its secret is shown once",
 			Status:  http.StatusCreated, Codes: []wire.Code{wire.CodeConflict}},
 			s.createToken),
-		api.NewRoute(api.Operation{Method: http.MethodDelete, Path: "/v1/tokens/{name}", ID: "delete-token", Scope: api.ScopeAdmin,
+		api.NewRoute(api.Operation{Method: http.MethodDelete, Path: "/v1/tokens/{name}", ID: "delete-token", Scope: fsm.ScopeAdmin,
 			Summary: "Delete an API token, on every node at once",
 			Status:  http.StatusNoContent, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision}},
 			s.deleteToken),
-		api.NewRoute(api.Operation{Method: http.MethodPost, Path: "/v1/tokens/{name}/rotate", ID: "rotate-token", Scope: api.ScopeAdmin,
+		api.NewRoute(api.Operation{Method: http.MethodPost, Path: "/v1/tokens/{name}/rotate", ID: "rotate-token", Scope: fsm.ScopeAdmin,
 			Summary: "Give an API token a new secret, which is shown once; the old one stays valid for an overlap",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict}},
 			s.rotateToken),
 		api.NewRoute(api.Operation{Method: http.MethodDelete, Path: "/v1/tokens/{name}/old-secrets", ID: "finish-token-rotation",
-			Scope: api.ScopeAdmin, Summary: "End the old secrets of an API token before their overlap ends",
+			Scope: fsm.ScopeAdmin, Summary: "End the old secrets of an API token before their overlap ends",
 			Status: http.StatusNoContent, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision}},
 			s.finishRotation),
-		api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/users", ID: "list-users", Scope: api.ScopeAuditor,
+		api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/users", ID: "list-users", Scope: fsm.ScopeAuditor,
 			Summary: "List the users that log in with a password"},
 			s.listUsers),
-		api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/users/{name}", ID: "get-user", Scope: api.ScopeAuditor,
+		api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/users/{name}", ID: "get-user", Scope: fsm.ScopeAuditor,
 			Summary: "Show a user",
 			Codes:   []wire.Code{wire.CodeNotFound}},
 			s.getUser),
-		api.NewRoute(api.Operation{Method: http.MethodPut, Path: "/v1/users/{name}", ID: "put-user", Scope: api.ScopeAdmin,
+		api.NewRoute(api.Operation{Method: http.MethodPut, Path: "/v1/users/{name}", ID: "put-user", Scope: fsm.ScopeAdmin,
 			Summary: "Create a user, or change the role or the password, which ends all sessions of the user",
 			Secret:  true, Codes: []wire.Code{wire.CodeRevision, wire.CodeConflict}},
 			s.putUser),
-		api.NewRoute(api.Operation{Method: http.MethodDelete, Path: "/v1/users/{name}", ID: "delete-user", Scope: api.ScopeAdmin,
+		api.NewRoute(api.Operation{Method: http.MethodDelete, Path: "/v1/users/{name}", ID: "delete-user", Scope: fsm.ScopeAdmin,
 			Summary: "Delete a user, and end all sessions of the name",
 			Status:  http.StatusNoContent, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision}},
 			s.deleteUser),
@@ -80,7 +81,7 @@ func (s *Resource) Routes() []api.Route {
 			Secret:  true, Codes: []wire.Code{wire.CodeLoginRefused, wire.CodeTooManyLogins, wire.CodeConflict, wire.CodeUpgrade,
 				wire.CodeRevision}},
 			s.putCodes, api.DuringSetup),
-		api.NewRoute(api.Operation{Method: http.MethodDelete, Path: "/v1/users/{name}/codes", ID: "reset-codes", Scope: api.ScopeAdmin,
+		api.NewRoute(api.Operation{Method: http.MethodDelete, Path: "/v1/users/{name}/codes", ID: "reset-codes", Scope: fsm.ScopeAdmin,
 			Summary: "Remove the one-time codes of a user who has lost them, and end all sessions of the user",
 			Status:  http.StatusNoContent, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision, wire.CodeUpgrade}},
 			s.resetCodes),

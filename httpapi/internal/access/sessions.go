@@ -95,7 +95,7 @@ func (s *Resource) listSessions(ctx context.Context, in *listSessionsInput) (*ap
 	c, now := api.CallerOf(ctx), s.Clock()
 	var list []*fsm.Session
 	for se := range v.Sessions("") {
-		if (api.Allows(c.Scope, api.ScopeAuditor) || mine(c, se)) && (in.User == "" || se.User == in.User) {
+		if (api.Allows(c.Scope, fsm.ScopeAuditor) || mine(c, se)) && (in.User == "" || se.User == in.User) {
 			list = append(list, se)
 		}
 	}
@@ -110,7 +110,7 @@ func (s *Resource) listSessions(ctx context.Context, in *listSessionsInput) (*ap
 
 // mine reports whether a caller may end a session.
 func mine(c *api.Caller, se *fsm.Session) bool {
-	return api.Allows(c.Scope, api.ScopeAdmin) || c.Session != nil && c.Session.User == se.User
+	return api.Allows(c.Scope, fsm.ScopeAdmin) || c.Session != nil && c.Session.User == se.User
 }
 
 type endSessionInput struct {
@@ -119,7 +119,7 @@ type endSessionInput struct {
 
 func (s *Resource) endSession(ctx context.Context, in *endSessionInput) (*api.DeletedOutput, error) {
 	fields := api.Fields{"id": api.At("path.id", in.ID)}
-	if c := api.CallerOf(ctx); !api.Allows(c.Scope, api.ScopeAdmin) {
+	if c := api.CallerOf(ctx); !api.Allows(c.Scope, fsm.ScopeAdmin) {
 		// This node knows the caller's own sessions: it has just authenticated the caller by one of them.
 		if se, ok := s.Opts.Backend.View().Session(in.ID); !ok || !mine(c, se) {
 			return nil, api.Refusal(&fsm.Error{Code: fsm.CodeNotFound, Field: "id", Detail: "you have no session of this id"}, fields)

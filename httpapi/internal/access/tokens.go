@@ -37,7 +37,7 @@ func (s *Resource) createToken(ctx context.Context, in *createTokenInput) (*api.
 		return nil, p
 	}
 	text, hash := api.NewToken()
-	op := fsm.CreateToken{Name: in.Body.Name, Scope: api.Scope(in.Body.Scope), Hash: hash, ExpiresAt: in.Body.ExpiresAt}
+	op := fsm.CreateToken{Name: in.Body.Name, Scope: fsm.Scope(in.Body.Scope), Hash: hash, ExpiresAt: in.Body.ExpiresAt}
 	for i, from := range in.Body.From {
 		place := fmt.Sprintf("body.from[%d]", i)
 		p, refused := api.ParsePrefix(place, from)

@@ -54,7 +54,7 @@ func (s *Resource) putUser(ctx context.Context, in *putUserInput) (*api.ObjectOu
 	if err := s.Fleet().MayCreate(ctx, in.CreateInput, "", exists, "a user "+in.Name); err != nil {
 		return nil, err
 	}
-	op := fsm.PutUser{Name: in.Name, Scope: api.Scope(in.Body.Scope), IfRevision: rev, ChangePassword: in.Body.ChangePassword}
+	op := fsm.PutUser{Name: in.Name, Scope: fsm.Scope(in.Body.Scope), IfRevision: rev, ChangePassword: in.Body.ChangePassword}
 	if in.Body.Password != "" {
 		if op.Password, err = s.hashPassword(ctx, "body.password", in.Body.Password, in.Name); err != nil {
 			return nil, err

@@ -205,9 +205,9 @@ func (l *auditList) window(ctx context.Context, a api.Audit, begin, end uint64) 
 
 // shownLine returns a function that removes from a line of the audit what callers with the scope may not read. The hash chain can still be
 // verified, because the line then has the hash of the record.
-func (s *Resource) shownLine(scope api.Scope) func(line []byte) ([]byte, error) {
+func (s *Resource) shownLine(scope fsm.Scope) func(line []byte) ([]byte, error) {
 	var private [][]byte
-	if !api.Allows(scope, api.ScopeOperator) {
+	if !api.Allows(scope, fsm.ScopeOperator) {
 		for kind := range objects.Kinds() {
 			if kind.Access.Private {
 				private = append(private, []byte(`"object":"`+kind.Name()+`/`))
@@ -252,7 +252,7 @@ type exportAuditInput struct {
 }
 
 func (s *Resource) exportRoute() api.Route {
-	return api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/audit/export", ID: "export-audit", Scope: api.ScopeAuditor,
+	return api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/audit/export", ID: "export-audit", Scope: fsm.ScopeAuditor,
 		Summary: "Export the audit log as JSON lines",
 		Description: "The records as they are stored, one on each line. prev has the SHA-256 of the line before, without its newline. " +
 			"`palisade audit verify FILE` checks it."},
@@ -300,7 +300,7 @@ func (s *Resource) exportAudit(ctx context.Context, w http.ResponseWriter, in *e
 }
 
 func (s *Resource) verifyRoute() api.Route {
-	return api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/audit/verify", ID: "verify-audit", Scope: api.ScopeAuditor,
+	return api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/audit/verify", ID: "verify-audit", Scope: fsm.ScopeAuditor,
 		Summary: "Check this node's copy of the audit log"},
 		s.verify, api.LongAnswer, api.Answers(api.Body{Description: "The result, also if the chain is broken",
 			Types: map[string]any{"application/json": wire.AuditCheck{}}}))

@@ -4,6 +4,7 @@ package audit
 import (
 	"net/http"
 
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 )
 
@@ -20,7 +21,7 @@ func New(shared *api.Shared) *Resource {
 // Routes returns the routes, with the scope that each needs.
 func (s *Resource) Routes() []api.Route {
 	return []api.Route{
-		api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/audit", ID: "list-audit", Scope: api.ScopeAuditor,
+		api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/audit", ID: "list-audit", Scope: fsm.ScopeAuditor,
 			Summary: "List the records of the audit log"},
 			s.listAudit),
 		s.exportRoute(),

@@ -231,7 +231,7 @@ func (s *Resource) GetBlock(ctx context.Context, in *GetBlockInput) (*api.Revisi
 func readBlock(ctx context.Context, v *fsm.View, id string) (*fsm.Block, error) {
 	b, err := api.FindBlock(v, id)
 	if err == nil && !api.CallerMayRead(ctx, b) {
-		return nil, api.NotBillable(api.CallerOf(ctx), api.ScopeViewer, "path.id", id)
+		return nil, api.NotBillable(api.CallerOf(ctx), fsm.ScopeViewer, "path.id", id)
 	}
 	return b, err
 }

@@ -70,7 +70,7 @@ func (s *Resource) bulkRoute() api.Route {
 			s.bulk(ctx, w, r, in, c.Operation().Metadata[decoderKey].(*bulkDecoder))
 		}}, nil
 	}
-	return api.NewRoute(api.Operation{Method: http.MethodPost, Path: "/v1/blocks/bulk", ID: "bulk-blocks", Scope: api.ScopeOperator,
+	return api.NewRoute(api.Operation{Method: http.MethodPost, Path: "/v1/blocks/bulk", ID: "bulk-blocks", Scope: fsm.ScopeOperator,
 		Summary: "Add, lift and change thousands of blocks",
 		Codes:   []wire.Code{wire.CodeAborted}, MaxBody: s.Opts.MaxBulkBytes,
 		Description: "The body is one JSON object on each line: {\"add\":{…}} or just the body of POST /v1/blocks, {\"lift\":{\"id\":…}}, " +

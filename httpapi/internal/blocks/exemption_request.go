@@ -27,7 +27,7 @@ func grantOp(c *api.Caller, v *fsm.View, r *wire.ExemptionRequest) (op fsm.Grant
 	}
 	prefix := op.Subject.Prefix
 	wide := prefix.IsValid() && (prefix.Bits() < widestExempt4 || prefix.Addr().Is6() && prefix.Bits() < widestExempt6)
-	if wide && (len(r.Ports) > 0 || !api.Allows(c.Scope, api.ScopeAdmin)) {
+	if wide && (len(r.Ports) > 0 || !api.Allows(c.Scope, fsm.ScopeAdmin)) {
 		return op, api.RefuseField("body.subject.prefix", r.Subject.Prefix,
 			"is too wide: at most /%d for IPv4, and /%d for IPv6", widestExempt4, widestExempt6)
 	}
@@ -90,7 +90,7 @@ func openPorts(r *wire.ExemptionRequest) (fsm.Cause, *wire.Problem) {
 // checkLength applies the operators' limit to an exemption that overrules billing, a policy or bans. It lasts for length, or until its end.
 func (s *Resource) checkLength(ctx context.Context, v *fsm.View, e *fsm.Exemption, length time.Duration) *wire.Problem {
 	unlimited := e.From.On.List != "" || e.From.On.AllVMs
-	if api.Allows(api.CallerOf(ctx).Scope, api.ScopeAdmin) || unlimited && e.From.Reason != fsm.ReasonUnpaid {
+	if api.Allows(api.CallerOf(ctx).Scope, fsm.ScopeAdmin) || unlimited && e.From.Reason != fsm.ReasonUnpaid {
 		return nil
 	}
 	if !e.EndsAt.IsZero() {
@@ -107,7 +107,7 @@ func (s *Resource) checkLength(ctx context.Context, v *fsm.View, e *fsm.Exemptio
 // sync would start the block.
 func (s *Resource) asGracePeriod(ctx context.Context, op *fsm.PatchBlock) error {
 	c := api.CallerOf(ctx)
-	if op.StartsAt == nil || !api.Allows(c.Scope, api.ScopeOperator) {
+	if op.StartsAt == nil || !api.Allows(c.Scope, fsm.ScopeOperator) {
 		return nil
 	}
 	v, b, err := s.currentBlock(ctx, op.ID)

@@ -17,18 +17,18 @@ func (s *Resource) exemptionRoutes() []api.Route {
 	const path = "/v1/exemptions"
 	codes := []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeTooMany}
 	return []api.Route{
-		api.NewRoute(api.Operation{Method: http.MethodGet, Path: path, ID: "list-exemptions", Scope: api.ScopeViewer,
+		api.NewRoute(api.Operation{Method: http.MethodGet, Path: path, ID: "list-exemptions", Scope: fsm.ScopeViewer,
 			Summary: "List who is exempt from what: grace periods, exceptions, allowed addresses and protected VMs; billing sees its own",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeVMNotFound, wire.CodeAmbiguous}},
 			s.listExemptions, api.BillingInPart),
-		api.NewRoute(api.Operation{Method: http.MethodPost, Path: path, ID: "add-exemption", Scope: api.ScopeOperator,
+		api.NewRoute(api.Operation{Method: http.MethodPost, Path: path, ID: "add-exemption", Scope: fsm.ScopeOperator,
 			Summary: "Exempt a VM, an account or an address from present and future blocks for one cause",
 			Status:  http.StatusCreated, Codes: []wire.Code{wire.CodeVMNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeTooWide}},
 			s.addExemption),
-		api.NewRoute(api.Operation{Method: http.MethodPatch, Path: path + "/{id}", ID: "patch-exemption", Scope: api.ScopeOperator,
+		api.NewRoute(api.Operation{Method: http.MethodPatch, Path: path + "/{id}", ID: "patch-exemption", Scope: fsm.ScopeOperator,
 			Summary: "Change the end or the note of an exemption", Codes: codes},
 			s.patchExemption),
-		api.NewRoute(api.Operation{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-exemption", Scope: api.ScopeOperator,
+		api.NewRoute(api.Operation{Method: http.MethodDelete, Path: path + "/{id}", ID: "delete-exemption", Scope: fsm.ScopeOperator,
 			Summary: "End an exemption; the blocks that it has paused return now", Codes: codes},
 			s.deleteExemption),
 	}
@@ -182,8 +182,8 @@ func (s *Resource) changeableExemption(ctx context.Context, id string) (*fsm.Vie
 		return nil, nil, err
 	}
 	e, known := v.Exemption(id)
-	if c := api.CallerOf(ctx); known && e.NewBlocksOnly && !api.Allows(c.Scope, api.ScopeAdmin) {
-		return nil, nil, api.TooNarrow(c, "to change do_not_block_until", api.Covering(api.ScopeAdmin))
+	if c := api.CallerOf(ctx); known && e.NewBlocksOnly && !api.Allows(c.Scope, fsm.ScopeAdmin) {
+		return nil, nil, api.TooNarrow(c, "to change do_not_block_until", api.Covering(fsm.ScopeAdmin))
 	}
 	return v, e, nil
 }

@@ -38,7 +38,7 @@ func maintainer(v *fsm.View, b *fsm.Block) string {
 // graceLimit returns for how long the caller may overrule billing or a policy, 0 for no limit. Other blocks have none, since the caller
 // could lift them for good.
 func graceLimit(c *api.Caller, v *fsm.View, b *fsm.Block) time.Duration {
-	if api.Allows(c.Scope, api.ScopeAdmin) || b.Reason != fsm.ReasonUnpaid && maintainer(v, b) == "" {
+	if api.Allows(c.Scope, fsm.ScopeAdmin) || b.Reason != fsm.ReasonUnpaid && maintainer(v, b) == "" {
 		return 0
 	}
 	return cmp.Or(v.Settings().OperatorGrace, fsm.DefaultOperatorGrace)

@@ -52,7 +52,7 @@ func (s *Resource) reconcileRoute() api.Route {
 		}}
 	}
 	return api.NewRoute(api.Operation{Method: http.MethodPost, Path: "/v1/billing/services", ID: "reconcile-services",
-		Scope:   api.ScopeOperator,
+		Scope:   fsm.ScopeOperator,
 		Summary: "Block the VMs of suspended services, and unblock those of active ones",
 		Description: "The body has one service on each line, as JSON or as the row of a table; see docs/reference/billing-api.md. " +
 			"A line with a problem affects no other. A retry needs no Idempotency-Key.",

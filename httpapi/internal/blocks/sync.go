@@ -60,7 +60,7 @@ func (s *Resource) syncRoute() api.Route {
 	body := func(huma.Registry) *huma.RequestBody { // the list may be empty
 		return &huma.RequestBody{Content: map[string]*huma.MediaType{"text/plain": {Schema: &huma.Schema{Type: "string", Format: "binary"}}}}
 	}
-	return api.NewRoute(api.Operation{Method: http.MethodPut, Path: "/v1/sync/{reason}", ID: "sync-blocks", Scope: api.ScopeOperator,
+	return api.NewRoute(api.Operation{Method: http.MethodPut, Path: "/v1/sync/{reason}", ID: "sync-blocks", Scope: fsm.ScopeOperator,
 		NoSideEffects: true,
 		Summary:       "Block exactly what a list names, for one reason",
 		Codes:         []wire.Code{wire.CodeTooMany},
@@ -106,8 +106,8 @@ func (in *syncInput) check(c *api.Caller) *wire.Problem {
 		return api.RefuseField("query.by", in.By, "is for lists of VMs, and does not go with names=%s", in.Names)
 	case in.OwnerColumn != "" && in.By == "" && in.Names != "vm":
 		return api.RefuseField("query.owner_column", in.OwnerColumn, "is for lists of VMs; give by=id, by=name or by=address")
-	case c.Scope == api.ScopeBilling && in.Reason != fsm.ReasonUnpaid:
-		return api.NotBillable(c, api.ScopeOperator, "path.reason", in.Reason)
+	case c.Scope == fsm.ScopeBilling && in.Reason != fsm.ReasonUnpaid:
+		return api.NotBillable(c, fsm.ScopeOperator, "path.reason", in.Reason)
 	case strings.Trim(in.Reason, "abcdefghijklmnopqrstuvwxyz0123456789_-") != "":
 		return api.RefuseField("path.reason", in.Reason, "%q has characters other than a-z 0-9 _ -", in.Reason)
 	}

@@ -14,7 +14,7 @@ import (
 func (s *Resource) unblockRoutes() []api.Route {
 	operation := func(verb, summary string, codes ...wire.Code) api.Operation {
 		return api.Operation{
-			Method: http.MethodPost, Path: "/v1/blocks/{id}/" + verb, ID: verb + "-block", Scope: api.ScopeOperator, Summary: summary,
+			Method: http.MethodPost, Path: "/v1/blocks/{id}/" + verb, ID: verb + "-block", Scope: fsm.ScopeOperator, Summary: summary,
 			Codes: append(codes, wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeDoNotBlock),
 		}
 	}
@@ -107,7 +107,7 @@ func (s *Resource) undo(ctx context.Context, in *undoInput) (*blockOutput, error
 	if by == "" && b.Override != nil {
 		by = b.Override.By
 	}
-	if by != "" && by != c.Actor && !api.Allows(c.Scope, api.ScopeAdmin) && !s.Fleet().Answered(ctx, in.Key) {
+	if by != "" && by != c.Actor && !api.Allows(c.Scope, fsm.ScopeAdmin) && !s.Fleet().Answered(ctx, in.Key) {
 		return nil, api.Refuse(wire.CodeForbidden, "%s made the last change of block %s; only they or an admin can undo it", by, b.ID)
 	}
 	return s.changeBlock(ctx, &oneBlockInput{WriteInput: in.With(in.ForceInput), ChangeInput: in.ChangeInput, ID: in.ID},

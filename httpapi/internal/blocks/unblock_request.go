@@ -77,8 +77,8 @@ func (s *Resource) checkUnblock(ctx context.Context, v *fsm.View, b *fsm.Block, 
 			b.ID, end.Format(time.RFC3339))
 	case partial && len(s.Opts.Upstream.Routes(ctx, s.Fleet(), b, 0)) > 0:
 		return api.RefuseField("body.only", nil, "routers outside the fleet enforce block %s too, and have no exceptions", b.ID)
-	case c.Scope == api.ScopeBilling && (partial || op.Duration != 0 || !op.Until.IsZero()):
-		return api.NotBillable(c, api.ScopeOperator, "", nil)
+	case c.Scope == fsm.ScopeBilling && (partial || op.Duration != 0 || !op.Until.IsZero()):
+		return api.NotBillable(c, fsm.ScopeOperator, "", nil)
 	}
 	limit := graceLimit(c, v, b)
 	length := op.Duration

@@ -37,14 +37,14 @@ func New(shared *api.Shared, resources func(*api.Shared) []api.Route) *Resource 
 func (r *Resource) Routes() []api.Route {
 	post := func(verb, summary string) api.Operation {
 		return api.Operation{
-			Method: http.MethodPost, Path: "/v1/config/" + verb, ID: verb + "-config", Summary: summary, Scope: api.ScopeAdmin,
+			Method: http.MethodPost, Path: "/v1/config/" + verb, ID: verb + "-config", Summary: summary, Scope: fsm.ScopeAdmin,
 			Codes:   []wire.Code{wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
 			MaxBody: fleetconfig.MaxBytes, Secret: true, NoSideEffects: true,
 		}
 	}
 	return []api.Route{
 		api.NewRoute(api.Operation{
-			Method: http.MethodGet, Path: "/v1/config", ID: "export-config", Summary: "Export the fleet's configuration", Scope: api.ScopeAdmin,
+			Method: http.MethodGet, Path: "/v1/config", ID: "export-config", Summary: "Export the fleet's configuration", Scope: fsm.ScopeAdmin,
 		}, r.export),
 		api.NewRoute(post("diff", "Say what applying a configuration would change"), r.diff),
 		api.NewRoute(post("apply", "Apply a configuration, completely or not at all"), r.apply),

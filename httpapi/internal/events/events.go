@@ -50,7 +50,7 @@ func (s *Resource) eventsRoute() api.Route {
 			Content:     map[string]*huma.MediaType{"text/event-stream": {Schema: &huma.Schema{OneOf: []*huma.Schema{schema, standing}}}},
 		}
 	}
-	return api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/events", ID: "events", Scope: api.ScopeViewer,
+	return api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/events", ID: "events", Scope: fsm.ScopeViewer,
 		Summary: "Follow all changes (server-sent events)",
 		Codes:   []wire.Code{wire.CodeTooManyStreams},
 		Description: "The id of an event is its log index; of several events with one index only the last has an id, so that " +
@@ -162,14 +162,14 @@ func (s *Resource) stream(ctx context.Context, w http.ResponseWriter, after uint
 }
 
 // Visible removes the events that callers with the scope may not read. The shared slice is not changed.
-func Visible(events []*fsm.Event, scope api.Scope) []*fsm.Event {
+func Visible(events []*fsm.Event, scope fsm.Scope) []*fsm.Event {
 	hidden := func(e *fsm.Event) bool {
 		switch {
 		case e.Token != nil || e.User != nil || e.Session != nil || e.Fleet != nil || e.JoinToken != nil:
-			return !api.Allows(scope, api.ScopeAuditor)
+			return !api.Allows(scope, fsm.ScopeAuditor)
 		case api.ReadsAll(scope):
 			return false
-		case scope == api.ScopeBilling:
+		case scope == fsm.ScopeBilling:
 			return e.VM == nil && e.Account == nil && (e.Block == nil || !api.MayRead(scope, e.Block))
 		}
 		return true
@@ -181,7 +181,7 @@ func Visible(events []*fsm.Event, scope api.Scope) []*fsm.Event {
 }
 
 // sendEvents writes events. Those of one log index come together, and only the last of them has an id.
-func (s *Resource) sendEvents(out *sseWriter, v *fsm.View, events []*fsm.Event, scope api.Scope) error {
+func (s *Resource) sendEvents(out *sseWriter, v *fsm.View, events []*fsm.Event, scope fsm.Scope) error {
 	out.buf = out.buf[:0]
 	for i, e := range events {
 		id := uint64(0)
@@ -201,7 +201,7 @@ func (s *Resource) sendEvents(out *sseWriter, v *fsm.View, events []*fsm.Event, 
 }
 
 // WireEvent converts an event for callers with a scope.
-func (s *Resource) WireEvent(v *fsm.View, e *fsm.Event, scope api.Scope) wire.Event {
+func (s *Resource) WireEvent(v *fsm.View, e *fsm.Event, scope fsm.Scope) wire.Event {
 	out := wire.Event{Index: e.Index, At: e.Time, Type: string(e.Type), Actor: e.Actor}
 	switch {
 	case e.Block != nil:

@@ -52,7 +52,7 @@ func (p *fleetStatus) of(ctx context.Context, s *Resource) []wire.NodeStanding {
 // teller sends the status of the fleet to one stream.
 type teller struct {
 	s      *Resource
-	scope  api.Scope // of the caller
+	scope  fsm.Scope // of the caller
 	next   time.Time // time of the next check
 	sentAt time.Time
 	last   wire.Standing

@@ -29,7 +29,7 @@ func (s *Resource) backupRoute() api.Route {
 		op.Responses["200"] = &huma.Response{Description: "An age file; one that was cut off can't be read",
 			Content: map[string]*huma.MediaType{AgeType: {Schema: &huma.Schema{Type: huma.TypeString, Format: "binary"}}}}
 	}
-	return api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/backup", ID: "backup", Scope: api.ScopeAdmin,
+	return api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/backup", ID: "backup", Scope: fsm.ScopeAdmin,
 		Summary:     "Make a backup of the state, encrypted with age",
 		Codes:       []wire.Code{wire.CodeConflict},
 		Description: "One file with the state at one log index and the key of its secrets. `palisade backup` stores it, and `palisade restore` brings a fleet back from it."},
@@ -75,7 +75,7 @@ type debugBundleInput struct {
 }
 
 func (s *Resource) debugBundleRoute() api.Route {
-	return api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/debug/bundle", ID: "debug-bundle", Scope: api.ScopeAdmin,
+	return api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/debug/bundle", ID: "debug-bundle", Scope: fsm.ScopeAdmin,
 		Summary: "Make a bundle with data for troubleshooting",
 		Description: "A gzipped tar with data about this node: status, config, metrics, recent log, goroutines, heap, rules. " +
 			"It has the names and addresses of VMs and nodes, but no secrets."},

@@ -20,7 +20,7 @@ type BlockSearch struct {
 }
 
 // mayReadNotes reports whether callers with the scope may read the notes of blocks, as the tag of wire.Block.Note says.
-func mayReadNotes(scope api.Scope) bool { return !api.Restricted(scope) || scope == api.ScopeBilling }
+func mayReadNotes(scope fsm.Scope) bool { return !api.Restricted(scope) || scope == fsm.ScopeBilling }
 
 // ForBlocks prepares a text that the caller has typed.
 func (x *Index) ForBlocks(ctx context.Context, text string) BlockSearch {

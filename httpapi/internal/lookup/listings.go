@@ -17,7 +17,7 @@ const (
 type Listing struct {
 	query   any
 	actor   string
-	scope   api.Scope
+	scope   fsm.Scope
 	session bool
 	index   uint64 // of the state, if the request must see every write
 }

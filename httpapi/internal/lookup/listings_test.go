@@ -33,7 +33,7 @@ func TestLaterPagesShareASelection(t *testing.T) {
 		want("its second page", "local", "a", "2", 7)
 		time.Sleep(listingAge + time.Second)
 		want("a late page", "local", "a", "3", 8)
-		for i, other := range []api.Caller{{Actor: "token:shop"}, {Scope: api.ScopeBilling}, {Session: &fsm.Session{}}} {
+		for i, other := range []api.Caller{{Actor: "token:shop"}, {Scope: fsm.ScopeBilling}, {Session: &fsm.Session{}}} {
 			caller = other
 			want("another caller", "local", "a", "3", 9+i)
 		}

@@ -17,7 +17,7 @@ func TestTheIndexFollowsTheState(t *testing.T) {
 	index := NewIndex(f)
 	expect := func(text, want string) {
 		t.Helper()
-		_, found := index.Find(t.Context(), NewVMSearch(text, api.ScopeAdmin))
+		_, found := index.Find(t.Context(), NewVMSearch(text, fsm.ScopeAdmin))
 		if got := strings.Join(api.Each(found, func(vm *fsm.VM) string { return vm.ID }), " "); got != want {
 			t.Errorf("%q: %q, want %q", text, got, want)
 		}

@@ -27,7 +27,7 @@ type searchWord struct {
 const maxSearchWords = 8
 
 // NewVMSearch prepares a text that a caller with this scope has typed.
-func NewVMSearch(text string, scope api.Scope) VMSearch {
+func NewVMSearch(text string, scope fsm.Scope) VMSearch {
 	s := VMSearch{Plain: api.Restricted(scope)}
 	words := strings.Fields(Text(text))
 	s.words = api.Each(words[:min(len(words), maxSearchWords)], func(w string) searchWord { return searchWord{w, Prefix(w)} })

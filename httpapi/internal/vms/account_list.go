@@ -74,7 +74,7 @@ func (in *listAccountsInput) sortKey(v *fsm.View, id string) string {
 	if in.Sort != "vms" {
 		return id
 	}
-	return fmt.Sprintf("%09d %s", api.WireAccount(v, &fsm.Account{ID: id}, api.ScopeViewer).VMs, id)
+	return fmt.Sprintf("%09d %s", api.WireAccount(v, &fsm.Account{ID: id}, fsm.ScopeViewer).VMs, id)
 }
 
 // accountIDs returns the accounts that the request selects.

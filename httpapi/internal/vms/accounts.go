@@ -87,9 +87,9 @@ func (s *Resource) putAccount(ctx context.Context, in *putAccountInput) (*api.Ob
 		return nil, p
 	}
 	op := fsm.PutAccount{ID: in.ID, DoNotBlockUntil: in.Body.DoNotBlockUntil, Note: in.Body.Note, IfRevision: rev}
-	if api.CallerOf(ctx).Scope == api.ScopeBilling { // it can't read the note, so it must not replace it
+	if api.CallerOf(ctx).Scope == fsm.ScopeBilling { // it can't read the note, so it must not replace it
 		if op.Note != "" {
-			return nil, api.NotBillable(api.CallerOf(ctx), api.ScopeOperator, "body.note", nil)
+			return nil, api.NotBillable(api.CallerOf(ctx), fsm.ScopeOperator, "body.note", nil)
 		}
 		op.KeepNote = true
 	}

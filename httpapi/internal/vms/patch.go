@@ -57,8 +57,8 @@ func (s *Resource) patchVM(ctx context.Context, in *patchVMInput) (*api.ObjectOu
 		return nil, api.Refusal(refused, api.Fields{"id": api.At("path.id", in.ID)})
 	}
 	b := &in.Body
-	if c := api.CallerOf(ctx); c.Scope == api.ScopeBilling && (b.Addresses.given || b.DoNotBlockUntil.given) {
-		return nil, api.NotBillable(c, api.ScopeOperator, "body", nil)
+	if c := api.CallerOf(ctx); c.Scope == fsm.ScopeBilling && (b.Addresses.given || b.DoNotBlockUntil.given) {
+		return nil, api.NotBillable(c, fsm.ScopeOperator, "body", nil)
 	}
 	put := &putVMInput{WriteInput: in.WriteInput, ForceInput: in.ForceInput, MatchInput: in.MatchInput, ID: vm.ID, Body: wire.VMRequest{
 		Name: b.Name, Owner: b.Owner.value, SameCustomer: b.SameCustomer, Addresses: b.Addresses.value,

@@ -33,7 +33,7 @@ func (s *Resource) getRestriction(ctx context.Context, in *restrictionInput) (*a
 		}
 		t.VM = vm.ID
 	case in.Address != "":
-		if p := s.Fleet().Needs(ctx, api.ScopeViewer, "address"); p != nil {
+		if p := s.Fleet().Needs(ctx, fsm.ScopeViewer, "address"); p != nil {
 			return nil, p
 		}
 		if t.Prefix, _ = api.ParsePrefix("address", in.Address); !t.Prefix.IsSingleIP() {

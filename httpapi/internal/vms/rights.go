@@ -17,7 +17,7 @@ import (
 // these fields, so that callers can send back what is set. They compare the request with the state of this node, which may be a moment old.
 
 // mayProtect refuses a change of do_not_block_until, unless may is true for the scope of the caller.
-func mayProtect(c *api.Caller, before, after time.Time, may func(api.Scope) bool) *wire.Problem {
+func mayProtect(c *api.Caller, before, after time.Time, may func(fsm.Scope) bool) *wire.Problem {
 	if p := api.CheckTime("body.do_not_block_until", after); p != nil {
 		return p
 	}
@@ -34,10 +34,10 @@ func mayProtect(c *api.Caller, before, after time.Time, may func(api.Scope) bool
 func (s *Resource) mayPostpone(c *api.Caller, before, after time.Time) *wire.Problem {
 	settings := s.Opts.Backend.View().Settings()
 	limit := s.Now().Add(settings.BillingPostpones())
-	p := mayProtect(c, before, after, func(granted api.Scope) bool {
-		return granted == api.ScopeAdmin || granted == api.ScopeBilling && !before.After(limit) && !after.After(limit)
+	p := mayProtect(c, before, after, func(granted fsm.Scope) bool {
+		return granted == fsm.ScopeAdmin || granted == fsm.ScopeBilling && !before.After(limit) && !after.After(limit)
 	})
-	if p != nil && c.Scope == api.ScopeBilling {
+	if p != nil && c.Scope == fsm.ScopeBilling {
 		p.Detail += "; billing may choose and change times until " + limit.UTC().Format(time.RFC3339) + ", see billing_grace in the settings"
 	}
 	return p
@@ -50,7 +50,7 @@ func (s *Resource) mayDeclare(ctx context.Context, v *fsm.View, op *fsm.DeclareV
 	if !known {
 		vm = &fsm.VM{}
 	}
-	if c.Scope == api.ScopeBilling {
+	if c.Scope == fsm.ScopeBilling {
 		if p := mayOwn(c, vm, op); p != nil || op.KeepOwner {
 			return p
 		}
@@ -60,7 +60,7 @@ func (s *Resource) mayDeclare(ctx context.Context, v *fsm.View, op *fsm.DeclareV
 	if p := mayBind(c, vm.SourceGuard, op.SourceGuard); p != nil {
 		return p
 	}
-	if p := mayProtect(c, vm.DoNotBlockUntil, op.DoNotBlockUntil, api.Covering(api.ScopeAdmin)); p != nil && !op.KeepDoNotBlock {
+	if p := mayProtect(c, vm.DoNotBlockUntil, op.DoNotBlockUntil, api.Covering(fsm.ScopeAdmin)); p != nil && !op.KeepDoNotBlock {
 		return p
 	}
 	if _, guarded := v.ProtectedVMs()[op.ID]; guarded && !op.KeepAddresses {
@@ -87,13 +87,13 @@ func keepsService(v *fsm.View, vm *fsm.VM, owner string) (keeps bool) {
 func mayOwn(c *api.Caller, vm *fsm.VM, op *fsm.DeclareVM) *wire.Problem {
 	switch {
 	case op.SameCustomer:
-		return api.NotBillable(c, api.ScopeOperator, "body.same_customer", true)
+		return api.NotBillable(c, fsm.ScopeOperator, "body.same_customer", true)
 	case op.Name != "" && op.Name != vm.Name:
-		return api.NotBillable(c, api.ScopeOperator, "body.name", op.Name)
+		return api.NotBillable(c, fsm.ScopeOperator, "body.name", op.Name)
 	case len(op.Addresses) > 0 && !sameAddresses(op.Addresses, vm.Declared):
-		return api.NotBillable(c, api.ScopeOperator, "body.addresses", nil)
+		return api.NotBillable(c, fsm.ScopeOperator, "body.addresses", nil)
 	case !op.DoNotBlockUntil.IsZero() && !op.DoNotBlockUntil.Equal(vm.DoNotBlockUntil):
-		return api.NotBillable(c, api.ScopeAdmin, "body.do_not_block_until", op.DoNotBlockUntil.Format(time.RFC3339))
+		return api.NotBillable(c, fsm.ScopeAdmin, "body.do_not_block_until", op.DoNotBlockUntil.Format(time.RFC3339))
 	}
 	if p := mayBind(c, vm.SourceGuard, op.SourceGuard); p != nil {
 		return p
@@ -105,12 +105,12 @@ func mayOwn(c *api.Caller, vm *fsm.VM, op *fsm.DeclareVM) *wire.Problem {
 // mayChangeProtectedAddresses refuses a change of a protected VM's addresses by a caller who may not set guards, because the new addresses
 // could not be blocked any more.
 func mayChangeProtectedAddresses(c *api.Caller, before, after []netip.Prefix) *wire.Problem {
-	if api.Allows(c.Scope, api.ScopeAdmin) || sameAddresses(before, after) {
+	if api.Allows(c.Scope, fsm.ScopeAdmin) || sameAddresses(before, after) {
 		return nil
 	}
 	return api.ProblemAt(wire.CodeForbidden,
 		wire.FieldError{Location: "body.addresses", Message: "only an admin may change them; send what is set"},
-		"%s", api.TooNarrow(c, "to change the addresses of a protected VM", api.Covering(api.ScopeAdmin)))
+		"%s", api.TooNarrow(c, "to change the addresses of a protected VM", api.Covering(fsm.ScopeAdmin)))
 }
 
 func sameAddresses(a, b []netip.Prefix) bool {
@@ -122,10 +122,10 @@ func sameAddresses(a, b []netip.Prefix) bool {
 
 // mayBind refuses a change of source_guard by a caller without the scope admin, which is also needed to change this setting for the fleet.
 func mayBind(c *api.Caller, before, after fsm.AntiSpoofing) *wire.Problem {
-	if after == "" || after == cmp.Or(before, fsm.SourceReset) || api.Allows(c.Scope, api.ScopeAdmin) {
+	if after == "" || after == cmp.Or(before, fsm.SourceReset) || api.Allows(c.Scope, fsm.ScopeAdmin) {
 		return nil
 	}
 	return api.ProblemAt(wire.CodeForbidden,
 		wire.FieldError{Location: "body.source_guard", Message: "only an admin may change it; leave it out", Value: string(after)},
-		"%s", api.TooNarrow(c, "to change source_guard", api.Covering(api.ScopeAdmin)))
+		"%s", api.TooNarrow(c, "to change source_guard", api.Covering(fsm.ScopeAdmin)))
 }

@@ -72,7 +72,7 @@ func (s *Resource) searchText(ctx context.Context, in *searchTextInput) (*api.St
 type naming struct {
 	s       *Resource
 	v       *fsm.View
-	scope   api.Scope
+	scope   fsm.Scope
 	members []*receipts.Reply // see api.Shared.Unasked
 	phrases phrases
 	ours    []netip.Prefix      // the hoster's networks

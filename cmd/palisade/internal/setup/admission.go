@@ -13,7 +13,7 @@ import (
 )
 
 // admission asks the member whether the fleet would admit this node. It returns nil if the member has not called back.
-func (c *checker) admission(ctx context.Context) *agent.CallBack {
+func (c *checker) admission(ctx context.Context) *cluster.CallBack {
 	cfg, o := c.Config, agent.JoinOptions{Remote: c.Member, Token: c.Token}
 	back, err := agent.AskForCallBack(ctx, cfg, o)
 	for number := 2; !agent.Belongs(cfg) && (&agent.RefusedError{Err: err}).Retired(); number++ {

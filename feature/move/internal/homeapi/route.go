@@ -38,7 +38,7 @@ func Route(n feature.Node) api.Route {
 	return api.Handle(api.Operation{
 		Method: http.MethodPut, Path: "/v1/vms/{id}/home", ID: "set-vm-home",
 		Summary: "Connect a VM with the segment of another node by a tunnel, or end its tunnel",
-		Scope:   api.ScopeOperator, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeRevision},
+		Scope:   fsm.ScopeOperator, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeRevision},
 	}, func(ctx context.Context, f api.Fleet, in *homeInput) (*feature.Output[VMLinks], error) {
 		vm, err := f.ResolveVM("id", in.ID)
 		if err != nil {

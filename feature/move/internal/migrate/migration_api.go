@@ -37,11 +37,11 @@ func Routes(n feature.Node) []api.Route {
 		api.Handle(api.Operation{
 			Method: http.MethodPost, Path: "/v1/vms/{id}/move", ID: "move-vm",
 			Summary: "Ask a VM's hypervisor to migrate it to another node",
-			Status:  http.StatusAccepted, Scope: api.ScopeOperator, Codes: codes,
+			Status:  http.StatusAccepted, Scope: fsm.ScopeOperator, Codes: codes,
 		}, func(ctx context.Context, f api.Fleet, in *moveInput) (*moveOutput, error) {
 			return postMove(ctx, f, in, n.Now().UTC())
 		}),
-		api.Get("/v1/vms/{id}/move", "show-move", "Show the last move of a VM by Palisade", api.ScopeViewer,
+		api.Get("/v1/vms/{id}/move", "show-move", "Show the last move of a VM by Palisade", fsm.ScopeViewer,
 			func(_ context.Context, f api.Fleet, in *struct {
 				ID string `path:"id" maxLength:"255"`
 			}) (*moveOutput, error) {

@@ -22,16 +22,16 @@ type Channels func(*fsm.View) []string
 
 // Routes returns the routes below /v1/customer-mail.
 func Routes(channels Channels) []api.Route {
-	const operator = api.ScopeOperator
+	const operator = fsm.ScopeOperator
 	return []api.Route{
 		api.Get(settingsPath, "customer-mail", "Show the settings of mails to customers; from is empty if they are off", operator, get),
 		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: settingsPath, ID: "put-customer-mail", Summary: "Turn mails to customers on, or change their settings",
-			Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeRevision, wire.CodeUpgrade},
+			Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeRevision, wire.CodeUpgrade},
 		}, channels.put),
 		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: settingsPath, ID: "delete-customer-mail", Summary: "Turn mails to customers off",
-			Status: http.StatusNoContent, Scope: api.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision},
+			Status: http.StatusNoContent, Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision},
 		}, remove),
 		api.Get(settingsPath+"/preview", "preview-customer-mail", "Show a sample of each mail to customers", operator, preview),
 		api.Get(settingsPath+"/audience", "customer-mail-audience", "Show who would be mailed about a block", operator, audience),
