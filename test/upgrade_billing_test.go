@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"io/fs"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -115,15 +114,12 @@ func (l *lab) newPayer(t *testing.T, module, guest, address string) *payer {
 // installLastModule replaces the module's code in an installation of WHMCS by that of the last release.
 func installLastModule(t *testing.T, dir string) {
 	t.Helper()
-	source, err := exec.CommandContext(t.Context(), "sh", "-c", `./source-of.sh "$(head -n 1 previous)"`).Output()
+	source, err := exec.CommandContext(t.Context(), "sh", "-c", `./source-of.sh "$(cat previous)"`).Output()
 	if err != nil {
 		t.Fatal(err)
 	}
 	for path, from := range billing.Bundles()["whmcs"] {
 		text, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(source)), "billing", from))
-		if errors.Is(err, fs.ErrNotExist) {
-			continue
-		}
 		if err := cmp.Or(err, os.WriteFile(filepath.Join(dir, path), text, 0o600)); err != nil {
 			t.Fatal(err)
 		}
