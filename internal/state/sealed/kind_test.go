@@ -15,7 +15,7 @@ import (
 
 // sealsDirectly has the files that seal without a declared variable: those of CAKeys and GossipKeys, and those that pass a kind on.
 var sealsDirectly = []string{
-	"cluster/form.go", "cluster/gossip/keyring.go", "agent/kit/feature/secreturl.go", "feature/notify/secret_before.go",
+	"cluster/form.go", "cluster/gossip/keyring.go", "agent/kit/feature/secreturl.go",
 	"internal/state/sealed/keyring.go", "internal/state/sealed/kind.go", "internal/state/sealed/secrets.go",
 	"apphost/hostapi/file.go", // it uses a random key, which is sealed with the app's variables
 }

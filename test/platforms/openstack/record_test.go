@@ -14,7 +14,7 @@ import (
 )
 
 // recordingFile is replayed by the tests of the libvirt driver.
-const recordingFile = "/inventory/libvirt/testdata/openstack.txtar"
+const recordingFile = "/internal/inventory/libvirt/testdata/openstack.txtar"
 
 // recordedOperations leave different states in libvirt.
 var recordedOperations = []string{
