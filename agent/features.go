@@ -179,18 +179,21 @@ func (w *wiring) newFeatures(ctx context.Context, id *cluster.Identity, h *host,
 	out.checks = append(out.checks, loops.Problem())
 	extras := w.nodeExtras(out, h, t)
 	var all []*supervisor.Feature
-	for _, f := range append([]feature.Feature{lifecycle.New(), configwatch.New(w.cfg.SharedKeys())}, w.cfg.Features...) {
+	builtIn := []feature.Feature{lifecycle.New(), configwatch.New(w.cfg.SharedKeys())}
+	for i, f := range append(builtIn, w.cfg.Features...) {
+		asLeader := func(run supervisor.Runner) supervisor.Runner { return m.asLeader(afterRaise(m.store.View, run)) }
+		if i < len(builtIn) { // these change only the state, and must end exemptions on time
+			asLeader = m.asLeader
+		}
 		node := feature.Node{
 			ID: w.cfg.Node.ID, DataDir: w.cfg.DataDir, Log: w.log.With("room", f.Name), Metrics: w.metrics,
 			View: m.store.View, Watch: m.store.Watch, Propose: m.cluster.Propose, Ask: m.cluster.Ask, Now: m.now,
 			CaughtUp: m.caughtUp, Secrets: m.secrets, Reports: w.reports, Voters: out.backups.voters,
-			Doubt: w.doubt, Leaderless: m.cluster.Leaderless,
-			Distance: m.cluster.Distance(),
-			Guests:   h.enforcer.Guests, Links: h.links, Publish: publish,
-			Tables: t.forFeatures(), Extras: extras,
+			Doubt: w.doubt, Leaderless: m.cluster.Leaderless, Distance: m.cluster.Distance(),
+			Guests: h.enforcer.Guests, Links: h.links, Publish: publish, Tables: t.forFeatures(), Extras: extras,
 		}
 		supervised := supervisor.New(ctx, f, supervisor.Options{
-			Node: node, Loops: loops, AsLeader: m.asLeader,
+			Node: node, Loops: loops, AsLeader: asLeader,
 			Disabled: slices.Contains(w.cfg.Node.DisabledFeatures, f.Name), SafeUntil: w.crashes.SafeUntil,
 		})
 		all = append(all, supervised)

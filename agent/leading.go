@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -45,5 +46,18 @@ func (m *member) asLeader(run func(context.Context) error) func(context.Context)
 			}
 			return run(ctx)
 		})
+	}
+}
+
+// afterRaise returns a function that runs a part once the log has fsm.Floor. Until then, features can't record what they have done. A
+// leader's loop would do it again in every round, and for example use up an app's weekly certificates.
+func afterRaise(view func() *fsm.View, run func(context.Context) error) func(context.Context) error {
+	return func(ctx context.Context) error {
+		for view().Writes() < fsm.Floor {
+			if !loop.Sleep(ctx, catchUpPause) {
+				return nil
+			}
+		}
+		return run(ctx)
 	}
 }

@@ -11,8 +11,10 @@ import (
 	"sync/atomic"
 	"time"
 
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/notify/channel"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/util/files"
 	"github.com/palisade/palisade/internal/util/outbound"
 )
@@ -26,7 +28,7 @@ const (
 // state. Without a leader, the fleet can't send messages. The calls stop then, so that the watchdog tells people.
 type heartbeat struct {
 	file  string        // has the URL
-	doubt func() string // see feature.Node
+	doubt func() string // see whySilent
 	log   *slog.Logger
 	why   atomic.Pointer[string] // why the last call failed, nil if it did not
 
@@ -46,12 +48,20 @@ func (h *heartbeat) round(ctx context.Context) (time.Duration, error) {
 	return heartbeatEvery, err
 }
 
+// whySilent returns why the fleet may be unable to send notifications, "" if there is no such reason.
+func whySilent(n *feature.Node) string {
+	if n.View().HeldBelowFloor() {
+		return "nodes run a release before " + fsm.FloorRelease
+	}
+	return n.Doubt()
+}
+
 // watchdogNetwork lets the URL name any address, because whoever writes the file may do anything on this node.
 func watchdogNetwork() *outbound.Network {
 	return &outbound.Network{Local: true, Proxy: http.ProxyFromEnvironment, Advice: "use it as the host in the URL"}
 }
 
-// beat calls the watchdog, unless this node's state may be old or wrong. Its errors do not have the URL, because that is a secret.
+// beat calls the watchdog, unless the fleet may be unable to send notifications. Its errors do not have the URL, because that is a secret.
 func (h *heartbeat) beat(ctx context.Context) error {
 	if why := h.doubt(); why != "" {
 		h.log.Warn("the watchdog outside of the fleet is not called", "why", why)

@@ -10,6 +10,10 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/util/outbound"
 )
 
@@ -70,5 +74,17 @@ func TestAWatchdogOnTheNodeIsNamedByItsAddress(t *testing.T) {
 	err := watchdogNetwork().Check(outbound.Server{Host: "watchdog.example.com", Inner: true}, netip.MustParseAddr("127.0.0.1"))
 	if err == nil || !strings.HasSuffix(err.Error(), "if it is right, use it as the host in the URL") {
 		t.Errorf("the error says %v", err)
+	}
+}
+
+func TestTheHeartbeatEndsWhileAnOldMemberStopsNotifications(t *testing.T) {
+	fleet := apitest.NewUpgraded(t, fsm.Floor-1)
+	n := featuretest.Node(fleet, feature.Node{})
+	if why := whySilent(&n); why != "" {
+		t.Errorf("without an old member: %s", why)
+	}
+	fleet.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Floor - 1}})
+	if why := whySilent(&n); !strings.Contains(why, fsm.FloorRelease) {
+		t.Errorf("with an old member: %q", why)
 	}
 }
