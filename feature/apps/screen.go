@@ -28,8 +28,7 @@ func (s *service) screen(op fsm.Op) (instead fsm.Op, refused *fsm.Error, err err
 	if why := portTaken(view, &a, previous.Listen); why != "" {
 		return nil, &fsm.Error{Code: fsm.CodeInvalid, Field: "listen", Detail: why}, nil
 	}
-	a.PreviousFiles = previous.Files
-	if refused, err := a.Seal(s.node.Secrets); refused != nil || err != nil {
+	if refused, err := a.Seal(s.node.Secrets, previous.Files); refused != nil || err != nil {
 		return nil, refused, err
 	}
 	r, _ := state.Releases.Get(view, p.ID)

@@ -46,8 +46,6 @@ type App struct {
 	// FileKeys has the keys of new files. Like Set, the leader moves them into Sealed.
 	FileKeys map[string]string `json:"file_keys,omitempty"`
 	NewParts []fsm.Op          `json:"-"` // store the contents of new files
-	// PreviousFiles are the files before a change. The leader sets them for Seal, which keeps those whose content is unchanged.
-	PreviousFiles []File `json:"-"`
 
 	Health  string `json:"health,omitempty"`  // see hostapi.Back and HealthCheck
 	Timeout int    `json:"timeout,omitempty"` // see hostapi.Back

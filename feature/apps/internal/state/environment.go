@@ -58,8 +58,9 @@ func looksEncoded(name, value string) bool {
 		name != strings.ToUpper(name) && name != strings.ToLower(name)
 }
 
-// Seal replaces the variables and the keys of files that a change of an app has in plain text by its sealed environment.
-func (a *App) Seal(secrets feature.Secrets) (refused *fsm.Error, err error) {
+// Seal replaces the variables and the keys of files that a change of an app has in plain text by its sealed environment. previous
+// has the app's files before the change.
+func (a *App) Seal(secrets feature.Secrets, previous []File) (refused *fsm.Error, err error) {
 	if a.Environment == nil && len(a.Set)+len(a.Unset)+len(a.FileKeys) == 0 {
 		return nil, nil
 	}
@@ -68,7 +69,7 @@ func (a *App) Seal(secrets feature.Secrets) (refused *fsm.Error, err error) {
 	if err != nil && !replacesAll {
 		return nil, err
 	}
-	a.keepUnchangedFiles(a.PreviousFiles, stored)
+	a.keepUnchangedFiles(previous, stored)
 	merged := map[string]string{}
 	if a.Environment == nil {
 		maps.Copy(merged, stored)
