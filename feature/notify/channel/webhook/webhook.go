@@ -13,9 +13,6 @@ import (
 	"github.com/palisade/palisade/internal/util/outbound"
 )
 
-// Key returns the key in the secret of a webhook.
-func Key(secret string) ([]byte, error) { return channel.WebhookKey(secret) }
-
 // Program receives messages as signed JSON documents.
 type Program struct {
 	URL   *url.URL
@@ -40,9 +37,4 @@ func (p *Program) Send(ctx context.Context, m channel.Message) (answer string, e
 	server := outbound.Server{Host: p.URL.Hostname(), Inner: p.Inner, Plain: p.URL.Scheme == "http"}
 	answer, _, err = channel.Request(p.Net, server, req, nil)
 	return answer, err
-}
-
-// Signature returns the signature of a webhook, in base64.
-func Signature(key []byte, id, at string, document []byte) string {
-	return channel.Signature(key, id, at, document)
 }

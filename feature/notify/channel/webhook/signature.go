@@ -1,4 +1,4 @@
-package channel
+package webhook
 
 import (
 	"crypto/hmac"
@@ -12,8 +12,8 @@ import (
 // https://www.standardwebhooks.com, for which there are libraries in many languages.
 const secretPrefix = "whsec_"
 
-// WebhookKey returns the key in the secret of a webhook.
-func WebhookKey(secret string) ([]byte, error) {
+// Key returns the key in the secret of a webhook.
+func Key(secret string) ([]byte, error) {
 	const minBytes, maxBytes = 24, 64
 	text, ok := strings.CutPrefix(secret, secretPrefix)
 	key, err := base64.StdEncoding.DecodeString(text)
