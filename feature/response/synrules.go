@@ -1,19 +1,26 @@
 package response
 
 import (
+	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"strconv"
 	"time"
 
-	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/table"
 )
 
-// service is what the SYN proxy answers for.
-type service enforce.Service
+// service is what the SYN proxy answers for: a range of TCP ports at an address, or at all addresses of a prefix.
+type service struct {
+	Prefix      netip.Prefix
+	First, Last uint16 // ports, both included
+}
 
-func (s service) compare(o service) int { return enforce.Service(s).Compare(enforce.Service(o)) }
+// compare orders services by prefix, then by port.
+func (s service) compare(o service) int {
+	return cmp.Or(s.Prefix.Compare(o.Prefix), cmp.Compare(s.First, o.First), cmp.Compare(s.Last, o.Last))
+}
 
 // family has the parts of the rules that differ between IPv4 and IPv6.
 type family struct {
