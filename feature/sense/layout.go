@@ -6,7 +6,7 @@ import (
 	"net/netip"
 	"slices"
 
-	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/fsm"
 )
@@ -34,7 +34,7 @@ const venet = "venet0"
 // layoutOf returns the layout of the given VMs. Keys of spots are names of interfaces, or a VM's id and the name of an interface.
 func layoutOf(guests iter.Seq2[string, []fsm.NIC]) *layout {
 	out := &layout{spots: map[string]detect.Spot{}, of: map[string][]string{}, blind: map[string]string{}}
-	shared := feature.SharedTaps(guests)
+	shared := restrict.SharedTaps(guests)
 	shared[venet] = true
 	for id, nics := range guests {
 		for _, n := range nics {

@@ -2,13 +2,11 @@ package feature
 
 import (
 	"context"
-	"iter"
 	"net/netip"
 	"os"
 	"path/filepath"
 
 	"github.com/palisade/palisade/enforce"
-	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/fsm"
 )
@@ -59,11 +57,6 @@ type Connections interface {
 	// Delete deletes the entries that List returns. A firewall on this node then no longer knows these connections, and may drop their next
 	// packets.
 	Delete(ctx context.Context, of []netip.Prefix) error
-}
-
-// SharedTaps returns the host interfaces that several of the given VMs have.
-func SharedTaps(guests iter.Seq2[string, []fsm.NIC]) map[string]bool {
-	return restrict.SharedTaps(guests)
 }
 
 // IsNetworkCard reports whether an interface, given by its path below /sys/class/net, is a physical card of the host. Bridges, taps and

@@ -134,7 +134,7 @@ type guestInterfaces struct {
 }
 
 func (k *Connector) guestInterfaces() *guestInterfaces {
-	g := &guestInterfaces{nics: maps.Collect(k.node.Guests()), shared: feature.SharedTaps(k.node.Guests()), indexes: map[string]int{}}
+	g := &guestInterfaces{nics: maps.Collect(k.node.Guests()), shared: restrict.SharedTaps(k.node.Guests()), indexes: map[string]int{}}
 	for _, l := range k.node.Links.All() {
 		g.indexes[l.Name] = l.Index
 	}
