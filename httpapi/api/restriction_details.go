@@ -1,7 +1,6 @@
 package api
 
 import (
-	"context"
 	"net/netip"
 	"slices"
 
@@ -14,15 +13,6 @@ import (
 
 // maxCauses limits each list of causes.
 const maxCauses = 100
-
-// RestrictionDetails is the field details of GET /v1/restriction. It returns nil when Restriction does.
-func (f Fleet) RestrictionDetails(ctx context.Context, t fsm.Target) *wire.RestrictionDetails {
-	q := &Question{View: f.View(), Target: t, Scope: CallerOf(ctx).Scope, Members: f.s.Tracker.Unasked()}
-	if r := f.s.RestrictionOf(q); r != nil {
-		return q.Details(r.Verdict)
-	}
-	return nil
-}
 
 // Details returns the details that belong to the verdict on the question. They cost too much for every row of a list.
 func (q *Question) Details(verdict wire.Verdict) *wire.RestrictionDetails {
