@@ -9,7 +9,6 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/state/bans"
 )
 
 // liftBansOfVMs runs on the leader until ctx ends. It lifts a ban when a VM gets the banned address. Otherwise a token of the scope blocker
@@ -32,9 +31,11 @@ func liftBansOfVMs(ctx context.Context, n *feature.Node) error {
 func mayBanVM(v *fsm.View, e *fsm.Event) bool {
 	switch {
 	case e.Block != nil:
-		return !e.Block.State.Over() && bans.Is(e.Block) && coversVM(v, e.Block)
+		return !e.Block.State.Over() && e.Block.IsBan() && coversVM(v, e.Block)
 	case e.VM != nil:
-		return slices.ContainsFunc(e.VM.HeldAddresses(), func(p netip.Prefix) bool { return slices.ContainsFunc(v.OpenOnAddresses(p), bans.Is) })
+		return slices.ContainsFunc(e.VM.HeldAddresses(), func(p netip.Prefix) bool {
+			return slices.ContainsFunc(v.OpenOnAddresses(p), (*fsm.Block).IsBan)
+		})
 	}
 	return e.Token != nil
 }
@@ -61,7 +62,7 @@ func bansOfVMs(v *fsm.View) (lifts []fsm.Op) {
 		return nil
 	}
 	for b := range v.Blocks("") {
-		if !b.State.Over() && blockers[b.Actor] && bans.Is(b) && coversVM(v, b) {
+		if !b.State.Over() && blockers[b.Actor] && b.IsBan() && coversVM(v, b) {
 			lifts = append(lifts, fsm.LiftBlock{ID: b.ID})
 		}
 	}

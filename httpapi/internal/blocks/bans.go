@@ -88,7 +88,7 @@ func (s *Resource) readBan(ctx context.Context, in *BanInput) (*banRequest, erro
 	}
 	r := &banRequest{prefix: prefix, wait: wait, fields: fields, view: view}
 	for b := range view.OpenOn(fsm.Target{Prefix: prefix}) {
-		if bans.Is(b) && b.Actor == api.CallerOf(ctx).Actor && b.Note == bans.Note(in.Name) {
+		if b.IsBan() && b.Actor == api.CallerOf(ctx).Actor && b.Note == bans.Note(in.Name) {
 			r.blocks = append(r.blocks, b)
 		}
 	}
@@ -154,7 +154,7 @@ func hasMaxBans(v *fsm.View, actor string) bool {
 	}
 	n := 0
 	for b := range v.Blocks("") {
-		if b.Actor == actor && !b.State.Over() && bans.Is(b) {
+		if b.Actor == actor && !b.State.Over() && b.IsBan() {
 			n++
 		}
 	}
@@ -177,7 +177,7 @@ func (s *Resource) deleteBan(ctx context.Context, in *BanInput) (*banOutput, err
 	if res.Err != nil {
 		return nil, api.Refusal(res.Err, r.fields)
 	}
-	blocks := api.Each(lifted(res.Items, bans.Is), func(item fsm.Result) *fsm.Block { return item.Block })
+	blocks := api.Each(lifted(res.Items, (*fsm.Block).IsBan), func(item fsm.Result) *fsm.Block { return item.Block })
 	return s.banAnswer(ctx, res, blocks, r.wait), nil
 }
 

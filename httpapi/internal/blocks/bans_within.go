@@ -10,7 +10,6 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/state/bans"
 )
 
 // bansPerCommit keeps a log entry below chunkBytes, even if each lift has the longest note.
@@ -44,7 +43,7 @@ func parseBanFilter(location, text string) (banFilter, error) {
 }
 
 func (f banFilter) matches(b *fsm.Block) bool {
-	return bans.Is(b) && b.Target.Prefix.Bits() >= f.within.Bits() && f.within.Contains(b.Target.Prefix.Addr())
+	return b.IsBan() && b.Target.Prefix.Bits() >= f.within.Bits() && f.within.Contains(b.Target.Prefix.Addr())
 }
 
 // remaining returns the active blocks that apply to a part of the prefix, except the bans inside it. Those on lists come first.

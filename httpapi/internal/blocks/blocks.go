@@ -186,7 +186,7 @@ func (in *ListBlocksInput) matcher(v *fsm.View, target fsm.Target, search lookup
 	anyOpen := in.Bans != "" && in.State == string(fsm.BlockActive)
 	return func(b *fsm.Block) bool {
 		return (in.State == "all" || string(b.State) == in.State || anyOpen && !b.State.Over()) &&
-			in.Ban.Selects(bans.Is(b)) &&
+			in.Ban.Selects(b.IsBan()) &&
 			(in.Reason == "" || b.Reason == in.Reason) &&
 			(in.Actor == "" || b.Actor == in.Actor) &&
 			(in.Kind == "" || string(b.Kind) == in.Kind) &&
@@ -264,7 +264,7 @@ func (s *Resource) schedule(ctx context.Context, in *scheduleInput) (*api.StateO
 	p := api.Page[wire.Due]{Kind: "due", Limit: in.Limit}
 	search := s.index.ForBlocks(ctx, in.Search)
 	for b := range seq {
-		selected := in.Ban.Selects(bans.Is(b)) && (in.Reason == "" || b.Reason == in.Reason) && search.Finds(v, b)
+		selected := in.Ban.Selects(b.IsBan()) && (in.Reason == "" || b.Reason == in.Reason) && search.Finds(v, b)
 		if selected && !p.Add(place(b), func() wire.Due { return wireDue(v, b) }) {
 			break
 		}

@@ -15,7 +15,6 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/state/bans"
 )
 
 // Input is the request of GET /v1/events.
@@ -245,7 +244,7 @@ func (s *Resource) WireEvent(v *fsm.View, e *fsm.Event, scope fsm.Scope) wire.Ev
 
 // isOutsideBan reports whether a block is a ban that restricts no VM. A VM can get an address that is banned.
 func isOutsideBan(v *fsm.View, b *fsm.Block) bool {
-	if !bans.Is(b) {
+	if !b.IsBan() {
 		return false
 	}
 	for range v.VMsWithin(b.Target.Prefix) {

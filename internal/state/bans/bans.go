@@ -14,9 +14,6 @@ const notePrefix = "ban: " // as fsm.Block.IsBan expects it
 // Note returns the note of the block for a ban with this name.
 func Note(name string) string { return notePrefix + name }
 
-// Is reports whether a block was made as a ban.
-func Is(b *fsm.Block) bool { return b.IsBan() }
-
 // Inside returns why a prefix is not wholly outside the fleet, or "" if it is. The text names no VM, node or note, because callers with
 // the scope blocker read it.
 func Inside(v *fsm.View, p netip.Prefix) string {
