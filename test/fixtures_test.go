@@ -396,7 +396,7 @@ func restoreFixtureBackup(t *testing.T, dir string) (*backup.Content, string) {
 	}
 	var archive bytes.Buffer
 	data := t.TempDir()
-	content, err := backup.ReadWithFiles(file, key, &archive)
+	content, err := backup.Read(file, key, &archive)
 	if err = errors.Join(err, filestore.Import(data, &archive)); err != nil {
 		t.Fatal(err)
 	}

@@ -77,7 +77,8 @@ func (b stateBackups) Backup(recipients []string) (func(io.Writer) error, error)
 		return nil, &fsm.Error{Code: fsm.CodeInvalid, Field: "recipient", Detail: err.Error()}
 	}
 	h := backup.Header{Fleet: "0123456789abcdef", Epoch: 1, At: time.Unix(1_700_000_000, 0), Node: "n1", Build: "test"}
-	return func(w io.Writer) error { return backup.Write(w, to, h, []byte("seal"), b.f.View()) }, nil
+	from := backup.Source{Header: h, SealKey: []byte("seal"), View: b.f.View()}
+	return func(w io.Writer) error { return from.Write(w, to) }, nil
 }
 
 // listen serves the API of a fleet on a Unix socket and a TCP address until the test ends.

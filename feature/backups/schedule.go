@@ -73,7 +73,8 @@ func checkRecipients(keys []string) error {
 	}
 	to, err := backup.ParseRecipients(keys)
 	if err == nil { // age refuses some combinations of keys only when it encrypts
-		err = backup.Write(io.Discard, to, backup.Header{}, nil, fsm.NewStore().View())
+		empty := backup.Source{View: fsm.NewStore().View()}
+		err = empty.Write(io.Discard, to)
 	}
 	if err != nil {
 		return api.RefuseField(field, nil, "%v", err)

@@ -85,7 +85,8 @@ func (f *fixture) Backup(recipients []string) (func(io.Writer) error, error) {
 	f.attempts.Add(1)
 	to, err := backup.ParseRecipients(recipients)
 	return func(w io.Writer) error {
-		err := backup.Write(w, to, backup.Header{At: f.now()}, []byte("seal"), f.fleet.View())
+		from := backup.Source{Header: backup.Header{At: f.now()}, SealKey: []byte("seal"), View: f.fleet.View()}
+		err := from.Write(w, to)
 		if err == nil && f.damaged.Load() {
 			_, err = w.Write([]byte("junk"))
 		}
@@ -135,7 +136,7 @@ func (f *fixture) wantFiles(times ...string) {
 	var got []string
 	for _, path := range paths {
 		data, readErr := os.ReadFile(path)
-		content, err := backup.Read(strings.NewReader(string(data)), f.key.Key())
+		content, err := backup.Read(strings.NewReader(string(data)), f.key.Key(), io.Discard)
 		if err := errors.Join(readErr, err); err != nil {
 			f.t.Fatalf("%s: %v", path, err)
 		}

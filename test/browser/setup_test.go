@@ -2,6 +2,7 @@ package browser
 
 import (
 	"encoding/base64"
+	"io"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -169,7 +170,7 @@ func (b *tab) downloadBackup(key string) {
 		.readAsDataURL(window.backup))`, &encoded)
 	secret, err := backup.ParseKey([]byte(key))
 	if err == nil {
-		_, err = backup.Read(base64.NewDecoder(base64.StdEncoding, strings.NewReader(encoded)), secret)
+		_, err = backup.Read(base64.NewDecoder(base64.StdEncoding, strings.NewReader(encoded)), secret, io.Discard)
 	}
 	if err != nil {
 		b.t.Errorf("the key does not open the backup: %v", err)

@@ -60,13 +60,8 @@ type Source struct {
 	Files   func(io.Writer) error // writes the archive of durable files; nil: the backup has none
 }
 
-// Write writes a backup of a state to w for the recipients. It sets h.Index and h.Hash. It blocks while w blocks. After an error, w has an
-// incomplete file, which Read refuses.
-func Write(w io.Writer, to Recipients, h Header, sealKey []byte, view *fsm.View) error {
-	return (&Source{Header: h, SealKey: sealKey, View: view}).Write(w, to)
-}
-
-// Write writes the backup to w for the recipients. After an error, w has an incomplete file, which Read refuses.
+// Write writes the backup to w for the recipients, with the header's Index and Hash taken from the view. It blocks while w blocks. After
+// an error, w has an incomplete file, which Read refuses.
 func (s *Source) Write(w io.Writer, to Recipients) error {
 	h, format := s.Header, version
 	h.Index, h.Hash = s.View.Index(), s.View.Hash()
@@ -95,11 +90,9 @@ func (s *Source) Write(w io.Writer, to Recipients) error {
 	return out.Close()
 }
 
-// Read reads a whole backup. It returns an error if any part was changed or is missing.
-func Read(r io.Reader, key Key) (*Content, error) { return ReadWithFiles(r, key, io.Discard) }
-
-// ReadWithFiles is Read, and also writes the backup's archive of files to archive. After an error, that must be thrown away.
-func ReadWithFiles(r io.Reader, key Key, archive io.Writer) (*Content, error) {
+// Read reads a whole backup, and writes its archive of files to archive. It returns an error if any part was changed or is missing; the
+// archive must then be thrown away.
+func Read(r io.Reader, key Key, archive io.Writer) (*Content, error) {
 	plain, err := age.Decrypt(r, key.list...)
 	if err != nil {
 		if _, none := errors.AsType[*age.NoIdentityMatchError](err); none {

@@ -64,7 +64,7 @@ func TestBackupPassesOnToAPassphrase(t *testing.T) {
 	view := state(t)
 	courier, to := forCourier(t)
 	var sent bytes.Buffer
-	if err := Write(&sent, to, header(), []byte(canary), view); err != nil {
+	if err := (&Source{Header: header(), SealKey: []byte(canary), View: view}).Write(&sent, to); err != nil {
 		t.Fatal(err)
 	}
 	if bytes.Contains(sent.Bytes(), []byte(canary)) || bytes.Contains(sent.Bytes(), []byte("alice")) {
@@ -86,7 +86,7 @@ func TestBackupPassesOnToAPassphrase(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if c, err = Read(bytes.NewReader(file.Bytes()), key); err != nil {
+	if c, err = Read(bytes.NewReader(file.Bytes()), key, io.Discard); err != nil {
 		t.Fatal(err)
 	}
 	check(t, c, view)
@@ -95,7 +95,8 @@ func TestBackupPassesOnToAPassphrase(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Read(bytes.NewReader(file.Bytes()), wrong); err == nil || !strings.Contains(err.Error(), "another passphrase") {
+		_, err = Read(bytes.NewReader(file.Bytes()), wrong, io.Discard)
+		if err == nil || !strings.Contains(err.Error(), "another passphrase") {
 			t.Errorf("with the passphrase %q: %v", text, err)
 		}
 	}
@@ -105,12 +106,12 @@ func TestBackupPassesOnToAPassphrase(t *testing.T) {
 func TestDamagedBackupIsRefused(t *testing.T) {
 	courier, to := forCourier(t)
 	var sent bytes.Buffer
-	if err := Write(&sent, to, header(), []byte(canary), state(t)); err != nil {
+	if err := (&Source{Header: header(), SealKey: []byte(canary), View: state(t)}).Write(&sent, to); err != nil {
 		t.Fatal(err)
 	}
 	whole := sent.Bytes()
 	for cut := 0; cut < len(whole); cut += 7 {
-		if _, err := Read(bytes.NewReader(whole[:cut]), courier.Key()); err == nil {
+		if _, err := Read(bytes.NewReader(whole[:cut]), courier.Key(), io.Discard); err == nil {
 			t.Fatalf("Read accepts a backup that was cut to %d of %d bytes", cut, len(whole))
 		}
 		if _, err := Pass(io.Discard, to, bytes.NewReader(whole[:cut]), courier); err == nil {
@@ -120,11 +121,11 @@ func TestDamagedBackupIsRefused(t *testing.T) {
 	for at := 0; at < len(whole); at += 5 {
 		b := bytes.Clone(whole)
 		b[at] ^= 0x20
-		if _, err := Read(bytes.NewReader(b), courier.Key()); err == nil {
+		if _, err := Read(bytes.NewReader(b), courier.Key(), io.Discard); err == nil {
 			t.Fatalf("Read accepts a backup whose byte %d was changed", at)
 		}
 	}
-	if _, err := Read(bytes.NewReader(append(bytes.Clone(whole), 'x')), courier.Key()); err == nil {
+	if _, err := Read(bytes.NewReader(append(bytes.Clone(whole), 'x')), courier.Key(), io.Discard); err == nil {
 		t.Error("Read accepts a backup with one more byte at its end")
 	}
 }
@@ -160,7 +161,7 @@ func TestForgedBackupIsRefused(t *testing.T) {
 		if err := w.Close(); err != nil {
 			t.Fatal(err)
 		}
-		if _, err := Read(&b, courier.Key()); err == nil || strings.Contains(err.Error(), canary) {
+		if _, err := Read(&b, courier.Key(), io.Discard); err == nil || strings.Contains(err.Error(), canary) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -168,7 +169,7 @@ func TestForgedBackupIsRefused(t *testing.T) {
 
 func TestWriterThatFails(t *testing.T) {
 	_, to := forCourier(t)
-	if err := Write(failing{}, to, header(), nil, state(t)); !errors.Is(err, io.ErrClosedPipe) {
+	if err := (&Source{Header: header(), View: state(t)}).Write(failing{}, to); !errors.Is(err, io.ErrClosedPipe) {
 		t.Errorf("Write: %v", err)
 	}
 }

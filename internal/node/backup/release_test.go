@@ -3,6 +3,7 @@ package backup
 import (
 	"encoding/json"
 	"errors"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -43,7 +44,7 @@ func TestSlowBackupsOfEveryRelease(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			got, err := Read(in, key)
+			got, err := Read(in, key, io.Discard)
 			if err != nil {
 				t.Fatal(err)
 			}

@@ -164,7 +164,7 @@ func (k *BackupKey) Read(g *cli.Globals, path string, archive io.Writer) (*backu
 		return nil, err
 	}
 	defer in.Close()
-	c, err := backup.ReadWithFiles(in, key, archive)
+	c, err := backup.Read(in, key, archive)
 	if err != nil {
 		return nil, fmt.Errorf("%s: %w", path, err)
 	}
