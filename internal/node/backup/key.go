@@ -94,7 +94,7 @@ func ParseKey(content []byte) (Key, error) {
 // FromPassphrase returns the key of a backup that was made with ForPassphrase. It refuses only an empty passphrase. With a wrong one, Read
 // returns an error.
 func FromPassphrase(content []byte) (Key, error) {
-	tries := []string{string(bytes.TrimRight(content, "\r\n"))} // earlier builds kept spaces and a byte-order mark in the passphrase
+	tries := []string{untrimmedPassphrase(content)}
 	if pass, err := passphrase(content); err == nil && pass != tries[0] {
 		tries = append(tries, pass)
 	}
