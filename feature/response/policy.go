@@ -163,14 +163,9 @@ func (p *Policy) newKinds() []string {
 }
 
 // Warn sets Warning; see api.Put.
-func (p *Policy) Warn(view *fsm.View) {
+func (p *Policy) Warn(*fsm.View) {
 	if later := p.newKinds(); len(later) > 0 {
 		p.Warning = "it only proposes for kinds that are newer than it: " + strings.Join(later, ", ") + "; set it again to have it act on them"
-	}
-	for i := range p.Steps {
-		if op, invalid := p.Steps[i].block(wire.Target{VM: "any"}, anyKind); p.Steps[i].isBlock() && invalid == nil && view.Readable(op) != nil {
-			p.Warning = fmt.Sprintf(`the step %s is left out until the upgrade is final, see "palisade upgrade"`, p.Steps[i].Kind)
-		}
 	}
 }
 
