@@ -16,8 +16,8 @@ import (
 	"github.com/palisade/palisade/internal/util/supervise"
 )
 
-// ask sends a question to a node and returns the answer. It returns an error if the node does not know the question, because its build is
-// older or it makes no links.
+// ask sends a question to a node and returns the answer. It returns an error if the node does not know the question, because it makes no
+// links.
 func ask[Q, A any](ctx context.Context, m *mover, node string, of fsm.Question[Q, A], q Q) (*A, error) {
 	report, err := m.node.Ask(ctx, node, of.Ask(q))
 	if err != nil {

@@ -106,7 +106,7 @@ func segments(ctx context.Context, f api.Fleet, vm *fsm.VM) *VMLinks {
 	}
 	known, err := api.AskOne(ctx, f, protocol.AskLinks, vm.ID, vm.Node)
 	if err == nil && known == nil {
-		err = errors.New("makes no tunnels: its version is older, or they are switched off there")
+		err = errors.New("makes no tunnels: they are switched off there")
 	}
 	out := &VMLinks{}
 	for _, l := range links {

@@ -21,7 +21,7 @@ const (
 )
 
 // ErrUnknownQuestion means that a node was reached, but gave no answer to the question. Its text follows the node's name.
-var ErrUnknownQuestion = errors.New("can't make tunnels: its version is older, or they are switched off there")
+var ErrUnknownQuestion = errors.New("can't make tunnels: they are switched off there")
 
 // HomeQuestion goes to the node from which a VM migrates. It asks for the segments to which the VM's interfaces belong.
 type HomeQuestion struct {
