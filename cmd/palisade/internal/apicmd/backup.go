@@ -115,7 +115,7 @@ func reportBackup(w io.Writer, c *backup.Content, file string) {
 // PrintFiles says which durable files a backup has, and which it lacks.
 func PrintFiles(w io.Writer, c *filestore.Contents) {
 	if c == nil {
-		fmt.Fprintln(w, "files     none: backups have traffic totals, abuse reports and images only once the upgrade to this version is final")
+		fmt.Fprintln(w, "files     none: this backup was made without traffic totals, abuse reports and images")
 		return
 	}
 	var counts []string
