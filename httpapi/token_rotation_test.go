@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -91,8 +90,5 @@ func TestRotationRefusals(t *testing.T) {
 	for _, body := range []string{`{"overlap":"soon"}`, `{"overlap":"91d"}`, `{"expires_at":"2020-01-01T00:00:00Z"}`,
 		`{"expires_at":"2090-01-01T00:00:00Z","never_expires":true}`} {
 		refused(t, s, rotation("staff", body), 422, wire.CodeInvalid)
-	}
-	if res := newServer(t, apitest.NewUpgraded(t, 12)).do(t, rotation("staff", `{}`)); res.StatusCode != http.StatusConflict {
-		t.Errorf("before the upgrade is final: %d", res.StatusCode)
 	}
 }

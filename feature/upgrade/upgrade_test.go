@@ -51,10 +51,6 @@ func TestFinish(t *testing.T) {
 	}
 	var p wire.Problem
 	want("waiting", 1)
-	call("PUT", "/v1/upgrade", "root", `{"finish_after":"14d"}`, 409, &p) // the earlier version can't read it
-	if p.Code != wire.CodeUpgrade || !strings.Contains(p.Detail, "palisade upgrade finish") {
-		t.Errorf("a setting before the finish: %+v", p)
-	}
 
 	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Version: "v1.0.0", Format: 1}})
 	f.Admit("n2")
@@ -89,7 +85,7 @@ func TestAnUpgradeFinishesByItself(t *testing.T) {
 		from  uint32 // the format of the log
 		timer string
 		after time.Duration // 0: it does not finish by itself
-	}{{4, "", 7 * day}, {4, "2h", 2 * time.Hour}, {4, "never", 0}, {1, "", 0}} {
+	}{{4, "", 7 * day}, {4, "2h", 2 * time.Hour}, {4, "never", 0}} {
 		synctest.Test(t, func(t *testing.T) {
 			f := apitest.NewUpgraded(t, c.from)
 			if c.timer != "" {

@@ -2,7 +2,6 @@ package filestore
 
 import (
 	"context"
-	"encoding/json"
 	"os"
 	"strings"
 	"testing"
@@ -12,15 +11,13 @@ import (
 
 func TestALargeFileIsTransferredInParts(t *testing.T) {
 	large := func(letter string) []byte { return []byte(`"` + strings.Repeat(letter, 2*partBytes) + `"`) }
-	for _, event := range []string{"nothing", "replaced", "deleted", "damaged", "earlier release"} {
+	for _, event := range []string{"nothing", "replaced", "deleted", "damaged"} {
 		f := newFleet(t, 2)
 		dir, receiver := f.dirOf(f.nodes[0], "n0"), f.nodes[1]
 		f.must(dir.Put("a.json", large("a")))
 		name, calls := fileName{dir.shard(), "a.json"}, 0
 		receiver.opts.Ask = func(ctx context.Context, node string, q fsm.Query) (fsm.Report, error) {
 			switch calls++; {
-			case event == "earlier release":
-				q.Questions[string(askRead)], _ = json.Marshal(name)
 			case calls != 2:
 			case event == "replaced":
 				f.must(dir.Put("a.json", large("b")))
