@@ -71,7 +71,7 @@ func TestSettings(t *testing.T) {
 	if got := decode[wire.Settings](t, s.do(t, get), 200); got != st || got.Redirect.Text != "a\nb" || got.MaxVMs != 5 {
 		t.Errorf("%+v", got)
 	}
-	// Clients of older releases do not send min_list_share. Then it keeps its value.
+	// A request may leave out min_list_share. Then it keeps its value.
 	if st.MinListShare != 50 {
 		t.Errorf("the share of a new fleet is %d", st.MinListShare)
 	}
@@ -86,7 +86,7 @@ func TestSettings(t *testing.T) {
 		}
 	}
 	if stored := f.View().Settings().MinListShare; stored != 0 {
-		t.Errorf("the default is written as %d, which older builds can't read", stored)
+		t.Errorf("the default is written as %d, want 0", stored)
 	}
 	for body, location := range map[string]string{
 		`{"max_vms":5}`:                     "body",

@@ -89,7 +89,7 @@ func TestSyncChangesNothingByAFileThatIsNotUnderstood(t *testing.T) {
 	}
 }
 
-// The modules of 0.3 also send the domain of each suspended web hosting.
+// A list from billing may also have the domain of each suspended web hosting.
 func TestSyncIsNotStoppedByDomains(t *testing.T) {
 	s := newSyncing(t)
 	s.put("", "web", "db")

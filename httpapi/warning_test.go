@@ -51,7 +51,7 @@ func TestABlockOnAnAccountWithOnlyAppsWarnsUnlessItCutsThemOff(t *testing.T) {
 	}
 }
 
-// The field cause says in all routes that a VM does not exist. The codes still differ, as in earlier releases.
+// The field cause says in all routes that a VM does not exist. The codes still differ.
 func TestUnknownVMHasOneCause(t *testing.T) {
 	s := newServer(t, newFleet(t))
 	for _, c := range []struct {

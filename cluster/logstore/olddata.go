@@ -21,6 +21,10 @@ const (
 	movedAtOnce = 512 // entries
 )
 
+// gateOpenBefore4 is the value of keyRejoin for an open gate while the entries are in raft.db. keyGate exists once they are moved, and
+// builds up to format 3 do not change it.
+const gateOpenBefore4 = 0
+
 // span is the range of entries in a log. Builds up to format 3 could leave a node's old entries in place when the leader sent it a
 // snapshot, and then append new entries after a gap. In such a log, first is the first entry after the gap.
 type span struct {

@@ -21,7 +21,7 @@ import (
 const (
 	contentFile  = "state.bin"
 	metaFile     = "meta.json"
-	checksumFile = "meta.sum" // see metaChecksum; releases up to 0.6 neither write nor read it
+	checksumFile = "meta.sum" // see metaChecksum; an old snapshot may lack it
 
 	unfinishedMark = ".tmp" // ends the name of the directory while raft writes it
 )

@@ -11,13 +11,12 @@ import (
 	"github.com/palisade/palisade/internal/pki"
 )
 
-// Keys in raft's stable store. They can't change, because data directories of earlier builds have them.
+// Keys in raft's stable store. They can't change, because existing data directories have them.
 const (
 	keyNode = "palisade/node" // id of the node that the store belongs to
-	// keyRejoin is gateShut while the store is gated. Otherwise it is gateOpenBefore4 until the log is moved, and gateOpen afterwards.
-	// Builds up to format 3 take gateOpen for a shut gate. So they do not vote without the moved log, which they can't find.
+	// keyRejoin is gateShut while the store is gated, and gateOpen otherwise.
 	keyRejoin = "palisade/rejoin"
-	// keyGate is a copy of keyRejoin that older builds do not change. It exists once the log is moved.
+	// keyGate is a copy of keyRejoin by which openLog repairs an old store.
 	keyGate = "palisade/gate"
 	// keyEpoch is the fleet's epoch in which the store was begun, and keyProof its proof as JSON, if this node began the epoch.
 	keyEpoch = "palisade/epoch"
@@ -34,9 +33,8 @@ const (
 
 // Values of keyRejoin.
 const (
-	gateOpenBefore4 = 0
-	gateShut        = 1
-	gateOpen        = 2
+	gateShut = 1
+	gateOpen = 2
 )
 
 // Claim binds the store to a node, so that a store that was copied to another node is refused.

@@ -92,7 +92,7 @@ type editFleet struct {
 	beforePut chan func() // called before the next PUT request is served
 }
 
-// newEmptyEditFleet returns a fleet without these objects, whose upgrade is not final yet.
+// newEmptyEditFleet returns a fleet without these objects.
 func newEmptyEditFleet(t *testing.T) *editFleet {
 	f := &editFleet{writeWalk: newWriteWalk(t), beforePut: make(chan func(), 1)}
 	f.reply("neutron_check", `{"Sealed":"c2VhbGVk"}`)

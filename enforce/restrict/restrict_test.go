@@ -212,7 +212,7 @@ func TestWhatAFleetHasLostIsKept(t *testing.T) {
 	}
 }
 
-// An earlier release has lifted the block after a downgrade, and knows nothing of the saved record.
+// The saved record still has a block that was lifted.
 func TestAnOutdatedRecordAddsNothing(t *testing.T) {
 	n := newNode(t)
 	n.state.Apply(fsm.LiftBlock{ID: n.block.ID})

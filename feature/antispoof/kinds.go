@@ -11,7 +11,7 @@ const maxAllowedMACs = 16 // of one VM
 
 // macGrants are the MAC addresses that staff have allowed a VM, besides those of its NICs.
 type macGrants struct {
-	Owner string     `json:"owner,omitempty"` // the account for which they were allowed; 0.7 ignores them if it is not the owner
+	Owner string     `json:"owner,omitempty"` // the account for which they were allowed; only recorded
 	MACs  []macGrant `json:"macs"`
 }
 

@@ -15,7 +15,7 @@ import (
 )
 
 // The folder of an app has a current file for each place, PLACE.log, and full ones, PLACE.NUMBER.log.old, with the number of their last
-// line. Earlier versions have kept one full file, PLACE.log.old.
+// line. A full file without a number, PLACE.log.old, is the oldest.
 const (
 	maxLogFile   = 1 << 20  // the size at which a file is full
 	keepLogBytes = 10 << 20 // of an app
