@@ -62,7 +62,7 @@ func Put(ctx context.Context, t console.Terminal, path string, revision uint64, 
 // Stored is an object as the API shows it. The API hides its secrets, and keeps them if Value is sent back.
 type Stored[T any] struct {
 	Value    T
-	Revision uint64 // 0 if the agent is too old to report it
+	Revision uint64
 	// SideEffects has, by field, how saving widens the object even if that field keeps its value. An edit must name these fields.
 	SideEffects map[string]string
 	// Synonyms has, by field, another way to write the stored value, such as the name of a VM. Set does not ask about such a difference.
@@ -146,9 +146,6 @@ func (o *Object[T]) read(c *Command) (*Stored[T], error) {
 // merge returns the stored value with the named fields of the request.
 func (o *Object[T]) merge(fields []*field, old *Stored[T], request T) (T, error) {
 	merged := old.Value
-	if old.Revision == 0 {
-		return merged, errors.New("this node's agent is too old for edit, which could then overwrite a concurrent change; upgrade it first")
-	}
 	for _, f := range fields {
 		if f.Named {
 			f.set(&merged, f.get(request))
