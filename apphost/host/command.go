@@ -41,8 +41,8 @@ type joinCmd struct {
 
 	Token  string  `arg:"" help:"The token that \"palisade host invite\" has printed."`
 	CPU    float64 `name:"cpu" placeholder:"CORES" help:"Cores to lend; half of them by default."`
-	Memory size    `placeholder:"SIZE" help:"Memory to lend, such as 2GiB; half of it by default."`
-	Disk   size    `placeholder:"SIZE" help:"Disk to lend, such as 10GiB; half of what is free by default."`
+	Memory Size    `placeholder:"SIZE" help:"Memory to lend, such as 2GiB; half of it by default."`
+	Disk   Size    `placeholder:"SIZE" help:"Disk to lend, such as 10GiB; half of what is free by default."`
 }
 
 func (c *joinCmd) Run(ctx context.Context, t console.Terminal) error {
@@ -75,7 +75,7 @@ func (j *Joined) text() string {
 }
 
 func lendsText(o hostapi.Offer) string {
-	return fmt.Sprintf("This machine lends %s cores, %s of memory and %s of disk.\n", cores(o.CPU), size(o.Memory), size(o.Disk))
+	return fmt.Sprintf("This machine lends %s cores, %s of memory and %s of disk.\n", cores(o.CPU), Size(o.Memory), Size(o.Disk))
 }
 
 type runCmd struct{ folder }

@@ -53,11 +53,11 @@ type limitCmd struct {
 	folder
 
 	CPU    *float64 `name:"cpu" placeholder:"CORES" help:"Cores to lend. Apps that no longer fit stop, and move to other app hosts."`
-	Memory *size    `placeholder:"SIZE" help:"Memory to lend, such as 2GiB."`
-	Disk   *size    `placeholder:"SIZE" help:"Disk to lend, such as 10GiB."`
+	Memory *Size    `placeholder:"SIZE" help:"Memory to lend, such as 2GiB."`
+	Disk   *Size    `placeholder:"SIZE" help:"Disk to lend, such as 10GiB."`
 
-	Upload *size `placeholder:"SIZE" help:"What all apps together may send in a second, such as 2MiB; 0 for no limit."`
-	Month  *size `placeholder:"SIZE" help:"What they may send and receive in a calendar month, such as 500GiB; then they stop. 0 for no limit."`
+	Upload *Size `placeholder:"SIZE" help:"What all apps together may send in a second, such as 2MiB; 0 for no limit."`
+	Month  *Size `placeholder:"SIZE" help:"What they may send and receive in a calendar month, such as 500GiB; then they stop. 0 for no limit."`
 }
 
 func (c *limitCmd) Run(_ context.Context, t console.Terminal) error {
@@ -104,8 +104,8 @@ func (c *limitCmd) offer() (o hostapi.Offer, _ error) {
 	}
 	before := cmp.Or(w.Offer, m.Offer)
 	o = hostapi.Offer{
-		CPU: *cmp.Or(c.CPU, &before.CPU), Memory: int64(*cmp.Or(c.Memory, (*size)(&before.Memory))),
-		Disk: int64(*cmp.Or(c.Disk, (*size)(&before.Disk))),
+		CPU: *cmp.Or(c.CPU, &before.CPU), Memory: int64(*cmp.Or(c.Memory, (*Size)(&before.Memory))),
+		Disk: int64(*cmp.Or(c.Disk, (*Size)(&before.Disk))),
 	}
 	machine, err := capacity(d)
 	if err != nil {
@@ -128,7 +128,7 @@ func limitText(bytes int64) string {
 	if bytes == 0 {
 		return "no limit"
 	}
-	return size(bytes).String()
+	return Size(bytes).String()
 }
 
 type refuseCmd struct {

@@ -91,8 +91,8 @@ func (c *statusCmd) Run(ctx context.Context, t console.Terminal) error {
 	for _, p := range s.Now.Places {
 		u := p.Used
 		rows = append(rows, []string{
-			p.ID, s.Apps[p.ID], string(p.State), fmt.Sprintf("%.0f s", u.CPU), size(u.Memory).String(), size(s.Disk.Places[p.ID]).String(),
-			size(u.Sent).String(), p.Reason,
+			p.ID, s.Apps[p.ID], string(p.State), fmt.Sprintf("%.0f s", u.CPU), Size(u.Memory).String(), Size(s.Disk.Places[p.ID]).String(),
+			Size(u.Sent).String(), p.Reason,
 		})
 	}
 	if err := t.PrintTable([]string{"PLACE", "APP", "STATE", "CPU TIME", "MEMORY", "DISK", "SENT", "REASON"}, rows); err != nil {
@@ -153,12 +153,17 @@ func (s *ownerStatus) limitRows() [][]string {
 	return [][]string{
 		{"RESOURCE", "TAKEN", "LIMIT"},
 		{"cores", cores(s.Reserved.CPU), cores(offer.CPU)},
-		{"memory", size(s.Reserved.Memory).String(), size(offer.Memory).String()},
-		{"disk", size(d.total()).String(), size(offer.Disk).String()},
-		{"disk: apps", size(d.Apps).String(), ""},
-		{"disk: volumes", size(d.Volumes).String(), ""},
-		{"disk: images", size(d.Images).String(), ""},
-		{"traffic this month", size(s.Month.Bytes).String(), limitText(s.Limits.Month)},
+		{"memory", Size(s.Reserved.Memory).String(), Size(offer.Memory).String()},
+		{"disk", Size(d.total()).String(), Size(offer.Disk).String()},
+		{"disk: apps", Size(d.Apps).String(), ""},
+		{"disk: volumes", Size(d.Volumes).String(), ""},
+		{"disk: images", Size(d.Images).String(), ""},
+		{"traffic this month", Size(s.Month.Bytes).String(), limitText(s.Limits.Month)},
 		{"upload a second", "", limitText(s.Limits.Upload)},
 	}
+}
+
+// UsageTexts returns core-hours, GiB-hours of memory and what was sent, for a table.
+func UsageTexts(u hostapi.Usage) []string {
+	return []string{fmt.Sprintf("%.2f", u.CoreHours), fmt.Sprintf("%.2f", u.MemoryHours), Size(u.Sent).String()}
 }

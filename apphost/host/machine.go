@@ -69,16 +69,16 @@ func describe(flag string, n float64) string {
 	if flag == "--cpu" {
 		return strconv.FormatFloat(n, 'f', -1, 64) + " cores"
 	}
-	return size(int64(n)).String()
+	return Size(int64(n)).String()
 }
 
-// size is a number of bytes. People write it as 512MiB or 2GiB.
-type size int64
+// Size is a number of bytes. People write it as 512MiB or 2GiB.
+type Size int64
 
-func (s size) String() string { return text.Size(s, text.Binary) }
+func (s Size) String() string { return text.Size(s, text.Binary) }
 
 // UnmarshalText implements encoding.TextUnmarshaler.
-func (s *size) UnmarshalText(text []byte) error {
+func (s *Size) UnmarshalText(text []byte) error {
 	number := strings.TrimRight(string(text), "KMGTiBkmgtb ")
 	factor, ok := map[string]float64{
 		"K": 1 << 10, "M": 1 << 20, "G": 1 << 30, "T": 1 << 40,
@@ -91,7 +91,7 @@ func (s *size) UnmarshalText(text []byte) error {
 	if err != nil || !ok || math.IsNaN(n) || n < 0 || n*factor > 1<<60 {
 		return errors.New("a size is written as 512MiB or 2GiB")
 	}
-	*s = size(n * factor)
+	*s = Size(n * factor)
 	return nil
 }
 

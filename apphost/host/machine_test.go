@@ -15,7 +15,7 @@ func TestAMachineWithoutE2imageCannotJoinAsAnAppHost(t *testing.T) {
 
 func TestWrongSizesAreRefused(t *testing.T) {
 	for _, text := range []string{"", "G", "2", "-1GiB", "NaNG", "InfG", "2000000TiB"} {
-		var s size
+		var s Size
 		if err := s.UnmarshalText([]byte(text)); err == nil {
 			t.Errorf("%q is read as %d bytes", text, s)
 		}
@@ -23,7 +23,7 @@ func TestWrongSizesAreRefused(t *testing.T) {
 }
 
 func TestSizesAreReadable(t *testing.T) {
-	for bytes, want := range map[size]string{0: "0 B", 300: "300 B", 512 << 10: "512 KiB", 512 << 20: "512 MiB", 3 << 29: "1.5 GiB"} {
+	for bytes, want := range map[Size]string{0: "0 B", 300: "300 B", 512 << 10: "512 KiB", 512 << 20: "512 MiB", 3 << 29: "1.5 GiB"} {
 		if got := bytes.String(); got != want {
 			t.Errorf("%d bytes are %q, want %q", int64(bytes), got, want)
 		}

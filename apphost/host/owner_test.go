@@ -76,8 +76,8 @@ func TestAnOfferIsCheckedBeforeItChanges(t *testing.T) {
 	s := joinedService(t)
 	for want, c := range map[string]limitCmd{
 		"--cpu: this machine has":  {CPU: new(1e6)},
-		"--disk: this machine has": {Disk: new(size(1 << 59))},
-		"32MiB of memory":          {Memory: new(size(0))},
+		"--disk: this machine has": {Disk: new(Size(1 << 59))},
+		"32MiB of memory":          {Memory: new(Size(0))},
 		"a part of a core":         {CPU: new(math.NaN())},
 	} {
 		c.State = string(s.dir)
