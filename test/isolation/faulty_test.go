@@ -30,7 +30,7 @@ const (
 	faultNone  = "none"
 )
 
-// faulty is an instance of a feature that has one field of feature.Parts.
+// faulty is an instance of a feature that has one field of feature.Parts, or of one of its extras.
 type faulty struct {
 	name, dir string
 	node      feature.Node
@@ -38,15 +38,33 @@ type faulty struct {
 }
 
 func newFaulty(name, field, dir string) feature.Feature {
-	return feature.Feature{Name: name, New: func(n feature.Node) (parts feature.Parts) {
+	return feature.Feature{Name: name, New: func(n feature.Node) feature.Parts {
 		f := &faulty{name: name, dir: dir, node: n}
 		all := f.allParts()
-		reflect.ValueOf(&parts).Elem().FieldByName(field).Set(reflect.ValueOf(all).FieldByName(field))
+		parts, _ := only(all, field)
+		for _, extra := range all.Extras {
+			if extra, ok := only(extra, field); ok {
+				parts.Extras = append(parts.Extras, extra)
+			}
+		}
 		if name == featureOf("Stores.Limits.Expendable") {
 			parts.Loops = f.overfill(all.Stores[0])
 		}
 		return parts
 	}}
+}
+
+// only returns a copy of a struct with just one of its fields, and whether it has that field. A list counts as a field named after its type.
+func only[T any](all T, field string) (T, bool) {
+	from := reflect.ValueOf(all)
+	if from.Kind() == reflect.Slice {
+		return all, from.Type().Name() == field
+	}
+	to, value := reflect.New(from.Type()).Elem(), from.FieldByName(field)
+	if value.IsValid() {
+		to.FieldByName(field).Set(value)
+	}
+	return to.Interface().(T), value.IsValid()
 }
 
 // hit carries out the fault of a callback, and leaves a file that tells the test so.
