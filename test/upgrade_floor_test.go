@@ -99,8 +99,9 @@ func TestSlowAnOldMemberIsNoDeadEnd(t *testing.T) {
 					Gossip: "10.90.0.9:7421", KeyHash: hash, NotAfter: time.Now().Add(time.Hour), Format: format}})
 			l.saysToGoThroughTheFloor(t, "old-node")
 			l.keepsAndLiftsBlocks(t, format)
-			l.on(t, "node-1", "a long password\n", 0, "user", "add", "ann", "--role", "admin", "--password-file", "-")
-			login := l.raw(t, "node-1", http.MethodPost, "/v1/login", `{"user":"ann","password":"a long password"}`, "Palisade-CSRF", "1")
+			const password = "correct horse battery"
+			l.on(t, "node-1", password+"\n", 0, "user", "add", "ann", "--role", "admin", "--password-file", "-")
+			login := l.raw(t, "node-1", http.MethodPost, "/v1/login", `{"user":"ann","password":"`+password+`"}`, "Palisade-CSRF", "1")
 			if login.status != http.StatusOK {
 				t.Errorf("a login: %d %s", login.status, login.body)
 			}
