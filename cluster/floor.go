@@ -45,7 +45,7 @@ func (c *Cluster) proposeBelowFloor(ctx context.Context, cmd fsm.Command) (fsm.R
 	}
 	if view := c.store.View(); view.HeldBelowFloor() {
 		if refused := view.Readable(cmd.Op); refused != nil {
-			return fsm.Result{Err: refused}, nil
+			return fsm.Result{Err: refused}, nil //nolint:nilerr // a refusal is a result
 		}
 		cmd.Op = view.InLogFormat(cmd.Op)
 	}

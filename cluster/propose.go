@@ -73,7 +73,7 @@ func (c *Cluster) propose(ctx context.Context, cmd fsm.Command) (fsm.Result, err
 			// A leader with an older build can't read a command of a newer format, and only says that it is invalid. This node finds out
 			// whether the format is the reason, and returns that as a refusal.
 			if refused := c.store.View().Readable(cmd.Op); refused != nil {
-				return fsm.Result{Err: refused}, nil
+				return fsm.Result{Err: refused}, nil //nolint:nilerr // a refusal is a result
 			}
 			return fsm.Result{}, fmt.Errorf("the leader can't take the command: %w", o.err)
 		case notAppended:
