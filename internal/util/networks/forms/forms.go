@@ -213,7 +213,7 @@ func wholeLines(text string) string {
 
 // wholeRow returns the row that begins with a line. It reads on if a cell in quotation marks has line breaks.
 func (p *parser) wholeRow(line string) string {
-	if strings.Count(line, `"`)%2 == 0 {
+	if !table.MayContinue(line, p.layout.separator) {
 		return line
 	}
 	following, err := p.in.Peek(longestCell)

@@ -79,6 +79,7 @@ func TestForms(t *testing.T) {
 		"one column with a name":  {"Network\n192.0.2.0/24\n198.51.100.0/25\n", two},
 		"all in quotation marks":  {"\"192.0.2.0/24\"\n\"198.51.100.0/25\"\n", two},
 		"cells with line breaks":  {"\"Network\n(CIDR)\",Reason\n192.0.2.0/24,\"see\n192.0.3.1\n\"\"x\"\", y\"\n198.51.100.0/25,\"a\n\"\n", two},
+		"bare quotes and breaks":  {"name,notes,ip\nA,b,192.0.2.0/24\n5\" disk,\"Street 1\nBerlin\",198.51.100.0/25\n", two},
 		"an open quotation mark":  {"192.0.2.0/24,\"5 inch\n198.51.100.0/25,\"see 12\n", two},
 		"an empty first column":   {"Nr;Network\n1;192.0.2.0/24\n;198.51.100.0/25\n", two},
 		"counts, not lengths":     {"ip,hits\n192.0.2.7,24\n198.51.100.0,24\n", "192.0.2.7/32 198.51.100.0/32"},

@@ -4,9 +4,10 @@ import (
 	"bufio"
 	"encoding/csv"
 	"iter"
-	"slices"
+	"regexp"
 	"strings"
 	"sync"
+	"unicode"
 
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -19,8 +20,8 @@ const maxRecordBytes = 1 << 20
 
 // Cut appends the trimmed cells of a text's first row to room[:0], and returns where the row ends, before its line break.
 //
-// Only a row that is valid CSV can have several lines. Otherwise one stray quotation mark, in a name that a customer has chosen, would
-// swallow the rows below.
+// Only a cell whose closing quotation mark is at its end can have several lines. Otherwise one stray quotation mark, in a name that a
+// customer has chosen, would swallow the rows below.
 func Cut(room []string, s string, separator byte) (cells []string, end int) {
 	line, _, _ := strings.Cut(s, "\n")
 	cells = room[:0]
@@ -36,7 +37,11 @@ func Cut(room []string, s string, separator byte) (cells []string, end int) {
 	if cells, end, ok := readRecord(cells, s, separator); ok {
 		return cells, end
 	}
-	return splitInvalid(cells, line, string(rune(separator))), len(line)
+	ends := string(rune(separator)) + "\n"
+	if cells, end := cutInvalid(cells, s[:min(len(s), maxRecordBytes)], ends); end < maxRecordBytes {
+		return cells, end
+	}
+	return cutInvalid(cells, line, ends)
 }
 
 // Split returns only the cells of Cut.
@@ -47,11 +52,21 @@ func Split(room []string, row string, separator byte) []string {
 
 // RowEnd returns where Cut ends the first row of a text.
 func RowEnd(s string, separator byte) int {
-	if line, _, _ := strings.Cut(s, "\n"); !hasOddQuotes(line) {
+	if line, _, _ := strings.Cut(s, "\n"); !MayContinue(line, separator) {
 		return len(line)
 	}
 	_, end := Cut(nil, s, separator)
 	return end
+}
+
+// MayContinue reports whether a line may end inside a quoted cell: its last quotation mark begins a cell, or is a doubled one.
+func MayContinue(line string, separator byte) bool {
+	last := strings.LastIndexByte(line, '"')
+	if last < 0 {
+		return false
+	}
+	before := strings.TrimRightFunc(line[:last], func(r rune) bool { return unicode.IsSpace(r) && r != rune(separator) })
+	return before == "" || before[len(before)-1] == separator || before[len(before)-1] == '"'
 }
 
 // Rows iterates over the rows of a text. Cells in quotation marks can have line breaks.
@@ -80,24 +95,33 @@ func Unquote(cell string) (content string, ok bool) {
 	return cell, false
 }
 
-// splitInvalid reads a line that encoding/csv refuses, cell by cell. People pad quoted cells with spaces, and WHMCS's reports double the
-// quotation marks of cells that they do not quote, as in `""Example"" Ltd`. LazyQuotes would join the next cells to either.
-func splitInvalid(cells []string, line, separator string) []string {
-	for pieces := strings.Split(line, separator); len(pieces) > 0; {
-		n := 1 // pieces of this cell, which has separators if its closing quotation mark is in a later piece
-		if hasOddQuotes(pieces[0]) {
-			n = 2 + slices.IndexFunc(pieces[1:], hasOddQuotes)
-		}
-		cell, quoted := Unquote(strings.Join(pieces[:n], separator))
-		if !quoted {
-			cell, n = strings.ReplaceAll(text.Trim(pieces[0]), `""`, `"`), 1
-		}
-		cells, pieces = append(cells, cell), pieces[n:]
-	}
-	return cells
-}
+var quotedCell = regexp.MustCompile(`^ *"((?:[^"]|"")*)"`)
 
-func hasOddQuotes(s string) bool { return strings.Count(s, `"`)%2 == 1 }
+// cutInvalid reads a row that encoding/csv refuses, cell by cell. People pad quoted cells with spaces, and WHMCS's reports double the
+// quotation marks of cells that they do not quote, as in `""Example"" Ltd`. LazyQuotes would join the next cells to either.
+// ends has the bytes that end a cell.
+func cutInvalid(cells []string, s, ends string) ([]string, int) {
+	until := func(from int) int {
+		if i := strings.IndexAny(s[from:], ends); i >= 0 {
+			return from + i
+		}
+		return len(s)
+	}
+	for at := 0; ; {
+		end := until(at)
+		cell := s[at:end]
+		if m := quotedCell.FindStringSubmatch(s[at:]); m != nil {
+			if closed := at + len(m[0]); text.Trim(s[closed:until(closed)]) == "" {
+				cell, end = m[1], until(closed)
+			}
+		}
+		cells = append(cells, text.Trim(strings.ReplaceAll(cell, `""`, `"`)))
+		if end == len(s) || s[end] == '\n' {
+			return cells, end
+		}
+		at = end + 1
+	}
+}
 
 // recordReader keeps the buffers of a csv.Reader from one row to the next.
 type recordReader struct {

@@ -24,6 +24,9 @@ func TestCut(t *testing.T) {
 		`5" disk,"a, b",7" disk`:      {`5" disk`, "a, b", `7" disk`},
 		`"Example" Ltd,"a, b"`:        {`"Example" Ltd`, "a, b"},
 		`""Example"" Ltd,"a, ""b"""`:  {`"Example" Ltd`, `a, "b"`},
+		"\"a,\nb\",\"\"Ex\"\" Ltd":    {"a,\nb", `"Ex" Ltd`},
+		"5\" disk, \"a\nb\" ,c":       {`5" disk`, "a\nb", "c"},
+		"5\" disk,\"a \"\"b\"\"\nc\"": {`5" disk`, "a \"b\"\nc"},
 		`a,"not closed,b`:             {"a", `"not closed`, "b"},
 		`"not closed,b,"but, this",c`: {`"not closed`, "b", "but, this", "c"},
 	} {
