@@ -44,6 +44,9 @@ func NewReader(r io.Reader) io.Reader { return newReader(r, encoding.UTF8Validat
 // UTF-16 without a mark, which has one in each line end.
 func NewLenientReader(r io.Reader) io.Reader { return newReader(r, transform.Nop, 2) }
 
+// NewLogReader is like NewLenientReader but keeps all zero bytes. Rotated logs can begin with them, and attackers can have them logged.
+func NewLogReader(r io.Reader) io.Reader { return newReader(r, transform.Nop, 0) }
+
 func newReader(r io.Reader, validator transform.Transformer, zeroFreeLines int) io.Reader {
 	raw := bufio.NewReader(r)
 	// The validator comes second, because BOMOverride skips its fallback after the mark of UTF-8.

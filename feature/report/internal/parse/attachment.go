@@ -75,7 +75,7 @@ func (c *content) open(name string, data []byte, depth int) (unread string) {
 	case !strings.HasPrefix(sniffed, "text/") && extension != ".csv":
 		return unknown
 	}
-	data, err := io.ReadAll(text.NewLenientReader(bytes.NewReader(data)))
+	data, err := io.ReadAll(text.NewLogReader(bytes.NewReader(data)))
 	if err != nil {
 		return err.Error()
 	}

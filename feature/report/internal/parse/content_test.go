@@ -87,6 +87,27 @@ func TestTables(t *testing.T) {
 	}
 }
 
+func TestOddRowsStayRows(t *testing.T) {
+	for _, cells := range []string{
+		"my \"bot\",\"GET /\n\"\"x\"\"\n2027-01-01 10:00,192.0.2.9,a,b\nend\"",
+		`"A \"B\", C",GET`,
+		"bot,\x16\x03\x01\x00",
+	} {
+		table := "Time (UTC),ip,agent,request\n2027-01-01 10:00,192.0.2.7," + cells + "\n"
+		for _, report := range []string{table, strings.Replace(attached(table), "name=hosts", "name=hosts.csv", 1)} {
+			if r := mustRead(t, report); summary(r) != "plain other; 192.0.2.7 2027-01-01 10:00:00" || !r.Mentions[0].InField {
+				t.Errorf("%q: %+v", cells, r)
+			}
+		}
+	}
+}
+
+func TestALogMayBeginWithZeroBytes(t *testing.T) {
+	if got, want := summary(mustRead(t, "\x00\x00\n"+log)), summary(mustRead(t, log)); got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
 func TestChildAbuse(t *testing.T) {
 	for report, want := range map[string]bool{
 		"From: a@example.net\nSubject: CSAM\n\nhttp://192.0.2.7/x":             true,

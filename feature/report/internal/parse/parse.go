@@ -97,7 +97,7 @@ func Read(data []byte, now time.Time) (Report, error) {
 	if isZIP(data) || compressed.IsGzip(data) {
 		return finish(readBare(data, now), now), nil
 	}
-	data, err := io.ReadAll(text.NewLenientReader(bytes.NewReader(data)))
+	data, err := io.ReadAll(text.NewLogReader(bytes.NewReader(data)))
 	if err != nil {
 		return Report{}, err
 	}

@@ -110,6 +110,9 @@ func (all *tables) read(title, text string) string {
 			var cells []string
 			cells, rest = nextRow(text, t.separator)
 			line = strings.TrimSpace(text[:len(text)-len(rest)])
+			if cells != nil && len(cells) != t.n { // PHP and MySQL escape quotation marks with a backslash
+				cells = texttable.Split(nil, strings.ReplaceAll(line, `\"`, `""`), t.separator)
+			}
 			if len(cells) == t.n && strings.Count(line, `"`)%2 == 0 && all.addRow(t, cells, line) {
 				all.rows++
 				text = rest
