@@ -28,14 +28,22 @@ func (v *View) refusedBelowFloor() *Error {
 		"upgrade them to %[1]s first, or retire them; nothing was written", FloorRelease, describeBuilds(v.BelowFloor()))}
 }
 
+// Objects of these kinds exist only for their audit records. No build reads their JSON.
+const (
+	ObjectDownload       = "download"
+	ObjectRequest        = "request"
+	ObjectRoutineRequest = "routine-request"
+)
+
 // admitsBelowFloor reports whether old builds understand an op whose format they read. That is true for all but the objects of features:
-// the format of an op says nothing about the JSON in it. A bypass must always be recorded, and its object has never changed.
+// the format of an op says nothing about the JSON in it. Bypasses, downloads and requests must always be recorded, and a
+// bypass's object has never changed.
 func admitsBelowFloor(op Op) bool {
 	switch op := op.(type) {
 	case Batch:
 		return !slices.ContainsFunc(op.Ops, func(op Op) bool { return !admitsBelowFloor(op) })
 	case PutObject:
-		return op.Kind == ObjectPassive
+		return slices.Contains([]string{ObjectPassive, ObjectDownload, ObjectRequest, ObjectRoutineRequest}, op.Kind)
 	}
 	return true
 }

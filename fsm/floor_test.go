@@ -42,8 +42,10 @@ func TestOldMembersAreNoDeadEnd(t *testing.T) {
 			}
 		}
 	}
-	if refused := heldAt(t, Floor-1).Readable(PutObject{Kind: ObjectPassive}); refused != nil {
-		t.Errorf("a bypass can't be recorded: %v", refused)
+	for _, kind := range []string{ObjectPassive, ObjectDownload, ObjectRequest, ObjectRoutineRequest} {
+		if refused := heldAt(t, Floor-1).Readable(PutObject{Kind: kind}); refused != nil {
+			t.Errorf("the audit gets no record of the kind %s: %v", kind, refused)
+		}
 	}
 }
 
