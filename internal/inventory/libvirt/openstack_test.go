@@ -68,8 +68,6 @@ func (s novaServer) vm(phase fsm.Phase, platform string) inventory.VM {
 	vm := inventory.VM{ID: s.ID, Name: s.Domain, Kind: "kvm", Phase: phase, NICs: []fsm.NIC{nic}}
 	if platform != "" {
 		vm.Owner = "openstack:" + s.Project
-	}
-	if platform != "" && vm.Here() {
 		vm.Hints = []inventory.Hint{{Address: s.Address}}
 	}
 	return vm

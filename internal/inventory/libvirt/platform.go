@@ -112,9 +112,6 @@ func addPlatform(vm *inventory.VM, text, name string) (problems []string) {
 
 // addHints adds the fixed addresses of Nova's ports. They are only hints, because a tenant may give a subnet any range, even a public one.
 func (e *metadataEntry) addHints(vm *inventory.VM) (problems []string) {
-	if !vm.Here() {
-		return nil
-	}
 	for _, ip := range e.IPs {
 		address, err := inventory.Address(ip.Address)
 		hint := inventory.Hint{Address: address}

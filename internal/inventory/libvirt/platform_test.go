@@ -38,7 +38,7 @@ func TestPlatformMetadata(t *testing.T) {
 		"both versions":    {platform: "openstack", metadata: novaEntry("1.0", "p1", "") + nova, owner: "openstack:p1", hints: addresses},
 		"two projects":     {platform: "openstack", metadata: novaEntry("1.0", "p2", "") + nova, hints: addresses, problems: 1},
 		"no project":       {platform: "openstack", metadata: novaEntry("1.1", "N/A", ""), problems: 1},
-		"stopped":          {platform: "openstack", metadata: nova, owner: "openstack:p1", stopped: true},
+		"stopped":          {platform: "openstack", metadata: nova, owner: "openstack:p1", hints: addresses, stopped: true},
 	} {
 		text := `<domain><name>web</name><metadata>` + c.metadata +
 			`</metadata><devices><interface type='bridge'><mac address='52:54:00:00:00:01'/></interface></devices></domain>`
