@@ -8,7 +8,7 @@ import (
 
 // exemptions finds those that were granted, changed or ended since the backup. They are carried over before the blocks that they pause.
 func (c *comparison) exemptions() {
-	if !c.backupIsStale || !hasExemptions(c.from) {
+	if !c.backupIsStale || !c.from.HasExemptions() {
 		return
 	}
 	earlier := len(c.out)
@@ -31,7 +31,7 @@ func (c *comparison) exemptions() {
 		ops := append(c.register(e.Subject.VM), fsm.RestoreExemption{Exemption: *e})
 		c.add(Loss{What: exemptionTitle(e) + what, Agreed: true, ops: ops}, known)
 	}
-	if hasExemptions(c.to) {
+	if c.to.HasExemptions() {
 		c.assume(slices.DeleteFunc(Keep(c.out[earlier:]), declares)) // or a block that returns with them would be added again
 	}
 }

@@ -9,9 +9,6 @@ import (
 // Losses compares two states in the formats in which they were stored. Raising them first would give the same grace period another id in
 // each, because the id of an exemption comes from the log index of the raise.
 
-// hasExemptions reports whether a state has format 13 or later. Earlier ones have grace periods and exceptions in blocks, and in objects.
-func hasExemptions(v *fsm.View) bool { return v.Format() >= fsm.FormatOf(fsm.GrantExemption{}) }
-
 // becameExemption reports whether an object is missing in one of the states only because that state has turned it into an exemption.
 func (c *comparison) becameExemption(kind, id string) bool {
 	if kind != fsm.ObjectException {
@@ -19,7 +16,7 @@ func (c *comparison) becameExemption(kind, id string) bool {
 	}
 	_, isObject := c.from.Object(kind, id)
 	if !isObject {
-		return hasExemptions(c.from)
+		return c.from.HasExemptions()
 	}
 	return isExemption(c.to, id)
 }
@@ -56,7 +53,7 @@ func onExemption(raised *fsm.View, op fsm.Op) fsm.Op {
 // isInOldBlock reports whether a backup from before exemptions has this one, as the grace period or an exception of a block.
 func (c *comparison) isInOldBlock(e *fsm.Exemption) bool {
 	b, known := c.to.Block(e.Block)
-	if !known || hasExemptions(c.to) {
+	if !known || c.to.HasExemptions() {
 		return false
 	}
 	if b.Target == e.Subject {
