@@ -27,7 +27,7 @@ import (
 func main() {
 	o := options{}
 	flag.StringVar(&o.binary, "palisade", "bin/palisade", "the palisade binary")
-	flag.StringVar(&o.earlier, "earlier", "", "the binary of an earlier release, for the parts *pairs; empty leaves them out")
+	flag.StringVar(&o.earlier, "earlier", "", "the binary of the last release, for the parts *pairs; empty leaves them out")
 	flag.StringVar(&o.etcdload, "etcdload", "", "the etcdload binary; empty leaves etcd out")
 	flag.StringVar(&o.webProgram, "web", ".cache/web", "the program of test/bench/web, for the part apps")
 	flag.StringVar(&o.dir, "dir", "", "where the fleet and etcd keep their data (default: a new directory in /var/tmp)")
