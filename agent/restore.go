@@ -42,7 +42,7 @@ type RestorePlan struct {
 	// kernel.
 	DiskIndex uint64
 	Kernel    int
-	// Archive has the backup's files, as backup.ReadWithFiles wrote them. The caller sets it before Do, or no files are restored.
+	// Archive has the backup's files, as backup.Read wrote them. The caller sets it before Do, or no files are restored.
 	Archive io.Reader
 
 	cfg     Config

@@ -127,7 +127,6 @@ func TestBulkLiftByActor(t *testing.T) {
 	}
 }
 
-// TestLiftOfAForgottenVM checks a lift by VM id and reason after the VM was removed from the registry.
 // TestALiftThatFindsNothingNamesTheBlock that somebody wanted to lift.
 func TestALiftThatFindsNothingNamesTheBlock(t *testing.T) {
 	f := newFleet(t)
@@ -150,6 +149,7 @@ func TestALiftThatFindsNothingNamesTheBlock(t *testing.T) {
 	}
 }
 
+// TestLiftOfAForgottenVM checks a lift by VM id and reason after the VM was removed from the registry.
 func TestLiftOfAForgottenVM(t *testing.T) {
 	f := newFleet(t)
 	f.Apply(fsm.DeclareVM{ID: "vm205"})

@@ -123,7 +123,7 @@ func (l *lab) reconfigure(t *testing.T, node, old, replacement string) {
 // rest lets the flows run for a while, so that there are packets to count.
 func rest(d time.Duration) { time.Sleep(d) }
 
-// response is a raw HTTP answer.
+// rawAnswer is a raw HTTP answer.
 type rawAnswer struct {
 	status int
 	header http.Header

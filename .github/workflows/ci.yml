@@ -16,6 +16,6 @@ jobs:
     steps:
       - uses: actions/checkout@v4
         with:
-          fetch-depth: 0 # the upgrade tests build earlier releases
+          fetch-depth: 0 # the upgrade tests build the last release
       - run: git config --global --add safe.directory "$PWD"
       - run: .ci/run

@@ -61,7 +61,7 @@ func ruleset(ways []Way, public, listen []string, closed bool) string {
 	for _, l := range listen {
 		host, port, err := net.SplitHostPort(l)
 		if err != nil {
-			continue // front.Sites reports it
+			continue // Sites reports it
 		}
 		to := "fib daddr type local"
 		if a, err := netip.ParseAddr(host); err == nil && !a.IsUnspecified() {

@@ -99,7 +99,7 @@ func (k *Kernel) write(ctx context.Context, p plan, index uint64) error {
 	return nil
 }
 
-// DeleteElements deletes elements from sets that stay. Other elements are deleted together with their set, except for those with a chain: a
+// deleteElements deletes elements from sets that stay. Other elements are deleted together with their set, except for those with a chain: a
 // chain can only be deleted when no element refers to it.
 func (k *Kernel) deleteElements(b *ruleset.Writer, g nftset.Grouped, with, after map[nftset.ID]*nftset.Live) {
 	for id, elements := range g {

@@ -34,8 +34,8 @@ func (l incidentLine) text(terminal console.Terminal) string {
 	return strings.TrimSpace(l.before + name + l.after)
 }
 
-// resolveIncident returns the id of the only open incident of the VM that a word names. For namesProposal and namesResponse, it chooses
-// among the VM's responses instead. A word that names no VM stays as it is.
+// resolveIncident returns the id of the only open incident of the VM that a word names. For cli.NamesProposal and cli.NamesResponse,
+// it chooses among the VM's responses instead. A word that names no VM stays as it is.
 func resolveIncident(ctx context.Context, api *client.Client, word, names string) (string, error) {
 	if incidentID.MatchString(word) {
 		return word, nil

@@ -120,7 +120,7 @@ func (g *Globals) Open(path string) (io.ReadCloser, error) {
 }
 
 // OneLine reads a secret from the file that a flag names. Secrets are never arguments, because others on the machine could read them.
-// Exactly one line of the file must have text. oneLine returns that line without trimming it.
+// Exactly one line of the file must have text. OneLine returns that line without trimming it.
 func (g *Globals) OneLine(flag, path, what string) (string, error) {
 	b, err := g.ReadSecret(path)
 	if err == nil {
