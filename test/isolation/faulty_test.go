@@ -54,7 +54,7 @@ func newFaulty(name, field, dir string) feature.Feature {
 	}}
 }
 
-// only returns a copy of a struct with just one of its fields, and whether it has that field. A list counts as a field named after its type.
+// only returns a copy of a struct with just one field, and whether it has that field. A list counts as a field named after its type.
 func only[T any](all T, field string) (T, bool) {
 	from := reflect.ValueOf(all)
 	if from.Kind() == reflect.Slice {
