@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"path/filepath"
 	"strings"
 	"time"
 
@@ -33,7 +34,11 @@ func (b *bench) scalePairs(ctx context.Context) (err error) {
 		return err
 	}
 	earlier, ours := mixed.fleet.Nodes()[1].Name, mixed.fleet.Nodes()[2].Name
-	if err := mixed.fleet.UseBinary(ours, b.binary); err != nil {
+	binary, err := filepath.Abs(b.binary)
+	if err != nil {
+		return err
+	}
+	if err := mixed.fleet.UseBinary(ours, binary); err != nil {
 		return err
 	}
 	if _, err := mixed.restart(ctx, ours, false); err != nil {
