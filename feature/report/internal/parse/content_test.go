@@ -91,6 +91,7 @@ func TestOddRowsStayRows(t *testing.T) {
 	for _, cells := range []string{
 		"my \"bot\",\"GET /\n\"\"x\"\"\n2027-01-01 10:00,192.0.2.9,a,b\nend\"",
 		`"A \"B\", C",GET`,
+		`"a, b\",GET`,
 		"bot,\x16\x03\x01\x00",
 	} {
 		table := "Time (UTC),ip,agent,request\n2027-01-01 10:00,192.0.2.7," + cells + "\n"

@@ -44,6 +44,15 @@ func TestCut(t *testing.T) {
 	}
 }
 
+func TestMayContinue(t *testing.T) {
+	t.Parallel()
+	for line, want := range map[string]bool{"a\tb": false, "a\t\"b\"\tc": false, "a\t\"b": true, "a\t \"b": true, `"a ""b`: true} {
+		if got := MayContinue(line, '\t'); got != want {
+			t.Errorf("%q: %t", line, got)
+		}
+	}
+}
+
 func TestWrittenRowsAreReadBack(t *testing.T) {
 	proptest.Check(t, func(t *rapid.T) {
 		separator := rapid.SampledFrom([]byte(Separators)).Draw(t, "separator")
