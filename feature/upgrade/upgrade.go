@@ -63,7 +63,7 @@ func (f *finisher) run(ctx context.Context) error {
 	defer f.unfinished.Store("")
 	return reconcile.Loop{
 		Node: &f.node, Delay: startDelay, Reconcile: f.round,
-		Kinds: []string{api.ObjectUpgrade}, Events: func(e *fsm.Event) bool { return e.Node != nil || e.Fleet != nil },
+		Kinds: []string{shared.UpgradeName}, Events: func(e *fsm.Event) bool { return e.Node != nil || e.Fleet != nil },
 	}.Run(ctx)
 }
 

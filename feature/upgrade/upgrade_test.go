@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
@@ -89,7 +90,7 @@ func TestAnUpgradeFinishesByItself(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := apitest.NewUpgraded(t, c.from)
 			if c.timer != "" {
-				f.Apply(fsmtest.PutObject(api.ObjectUpgrade, api.UpgradeTimer, wire.UpgradeTimer{FinishAfter: c.timer}, 0))
+				f.Apply(fsmtest.PutObject(shared.UpgradeName, api.UpgradeTimer, wire.UpgradeTimer{FinishAfter: c.timer}, 0))
 			}
 			n := featuretest.Node(f, feature.Node{})
 			work := &finisher{node: n}
@@ -120,7 +121,7 @@ func TestAnUpgradeFinishesByItself(t *testing.T) {
 			time.Sleep(2 * time.Minute)
 			if c.after != 0 {
 				want(true, wire.UpgradeFinal, false)
-				if _, known := f.View().Object(api.ObjectUpgrade, api.UpgradeReady); known {
+				if _, known := f.View().Object(shared.UpgradeName, api.UpgradeReady); known {
 					t.Error("the time when the upgrade began to wait is still kept")
 				}
 			}

@@ -8,11 +8,10 @@ import (
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
-// Objects of the kind ObjectUpgrade. feature/upgrade writes them.
+// The ids of shared.Upgrades. feature/upgrade writes them.
 const (
-	ObjectUpgrade = shared.UpgradeName
-	UpgradeTimer  = "timer" // a wire.UpgradeTimer; without it, upgrades become final after finishAfter
-	UpgradeReady  = "ready" // since when all nodes read the next format; it exists until the upgrade is final
+	UpgradeTimer = "timer" // a wire.UpgradeTimer; without it, upgrades become final after finishAfter
+	UpgradeReady = "ready" // since when all nodes read the next format; it exists until the upgrade is final
 )
 
 const finishAfter = "7d"
