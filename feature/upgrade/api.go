@@ -61,7 +61,7 @@ func putTimer(ctx context.Context, f api.Fleet, in *timerInput) (*output, error)
 		}
 	}
 	in.Body.FinishAfter = when.Canonical(in.Body.FinishAfter)
-	op := shared.Upgrades.Put(api.UpgradeTimer, shared.Upgrade{FinishAfter: in.Body.FinishAfter}, nil)
+	op := shared.Upgrades.Put(shared.UpgradeTimerID, shared.Upgrade{FinishAfter: in.Body.FinishAfter}, nil)
 	if _, err := f.Propose(ctx, in.WriteInput, op, api.Fields{}); err != nil {
 		return nil, err
 	}

@@ -1,11 +1,10 @@
 package upgrade
 
 import (
-	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 var _ = objects.Configure(objects.Section{
-	Name: "upgrade", Order: 1, Kind: &shared.Upgrades.Info, Only: api.UpgradeTimer, Put: "put-upgrade",
+	Name: "upgrade", Order: 1, Kind: &shared.Upgrades.Info, Only: shared.UpgradeTimerID, Put: "put-upgrade",
 })

@@ -63,7 +63,7 @@ func (f *finisher) run(ctx context.Context) error {
 	defer f.unfinished.Store("")
 	return reconcile.Loop{
 		Node: &f.node, Delay: startDelay, Reconcile: f.round,
-		Kinds: []string{shared.UpgradeName}, Events: func(e *fsm.Event) bool { return e.Node != nil || e.Fleet != nil },
+		Kinds: []string{shared.Upgrades.Name()}, Events: func(e *fsm.Event) bool { return e.Node != nil || e.Fleet != nil },
 	}.Run(ctx)
 }
 
@@ -88,14 +88,14 @@ func (f *finisher) write(ctx context.Context, op fsm.Op) error {
 // next returns what the leader has to write so that the upgrade becomes final in time, nil if there is nothing to do. The time is counted
 // from when all nodes had the new version. If a node goes back to the earlier version, counting starts anew.
 func next(view *fsm.View, u wire.Upgrade, now time.Time) fsm.Op {
-	ready, known := shared.Upgrades.Get(view, api.UpgradeReady)
+	ready, known := shared.Upgrades.Get(view, shared.UpgradeReadyID)
 	switch {
 	case u.State != wire.UpgradeWaiting && known:
-		return shared.Upgrades.Delete(api.UpgradeReady, 0)
+		return shared.Upgrades.Delete(shared.UpgradeReadyID, 0)
 	case u.State != wire.UpgradeWaiting:
 		return nil
 	case ready.Format != u.Next:
-		return shared.Upgrades.Put(api.UpgradeReady, shared.Upgrade{Format: u.Next, Since: now.UTC()}, nil)
+		return shared.Upgrades.Put(shared.UpgradeReadyID, shared.Upgrade{Format: u.Next, Since: now.UTC()}, nil)
 	case !u.FinalAt.IsZero() && !now.Before(u.FinalAt):
 		return fsm.FinishUpgrade{Format: u.Next}
 	}

@@ -90,7 +90,7 @@ func TestAnUpgradeFinishesByItself(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			f := apitest.NewUpgraded(t, c.from)
 			if c.timer != "" {
-				f.Apply(fsmtest.PutObject(shared.UpgradeName, api.UpgradeTimer, wire.UpgradeTimer{FinishAfter: c.timer}, 0))
+				f.Apply(fsmtest.PutObject(shared.Upgrades.Name(), shared.UpgradeTimerID, wire.UpgradeTimer{FinishAfter: c.timer}, 0))
 			}
 			n := featuretest.Node(f, feature.Node{})
 			work := &finisher{node: n}
@@ -121,7 +121,7 @@ func TestAnUpgradeFinishesByItself(t *testing.T) {
 			time.Sleep(2 * time.Minute)
 			if c.after != 0 {
 				want(true, wire.UpgradeFinal, false)
-				if _, known := f.View().Object(shared.UpgradeName, api.UpgradeReady); known {
+				if _, known := f.View().Object(shared.Upgrades.Name(), shared.UpgradeReadyID); known {
 					t.Error("the time when the upgrade began to wait is still kept")
 				}
 			}

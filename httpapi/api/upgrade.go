@@ -8,13 +8,8 @@ import (
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
-// The ids of shared.Upgrades. feature/upgrade writes them.
-const (
-	UpgradeTimer = "timer" // a wire.UpgradeTimer; without it, upgrades become final after finishAfter
-	UpgradeReady = "ready" // since when all nodes read the next format; it exists until the upgrade is final
-)
-
-const finishAfter = "7d"
+// defaultFinishAfter is how long an upgrade waits before it becomes final, unless an administrator has set another time.
+const defaultFinishAfter = "7d"
 
 // UpgradeOf returns how far an upgrade of the fleet is, and when it becomes final by itself.
 func UpgradeOf(v *fsm.View) wire.Upgrade {
@@ -29,9 +24,9 @@ func UpgradeOf(v *fsm.View) wire.Upgrade {
 	if u.From == u.To {
 		out.State = wire.UpgradeFinal
 	}
-	timer, _ := shared.Upgrades.Get(v, UpgradeTimer)
-	out.FinishAfter = cmp.Or(timer.FinishAfter, finishAfter)
-	ready, _ := shared.Upgrades.Get(v, UpgradeReady)
+	timer, _ := shared.Upgrades.Get(v, shared.UpgradeTimerID)
+	out.FinishAfter = cmp.Or(timer.FinishAfter, defaultFinishAfter)
+	ready, _ := shared.Upgrades.Get(v, shared.UpgradeReadyID)
 	if after, err := wire.ParseDuration(out.FinishAfter); err == nil && out.State == wire.UpgradeWaiting && ready.Format == u.To {
 		out.FinalAt = ready.Since.Add(after)
 	}

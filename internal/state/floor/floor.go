@@ -18,12 +18,9 @@ func Ops(view *fsm.View) []fsm.Op {
 // secondKindsFormat is the format of the first release with the second generation of kinds of incidents, see feature/internal/kinds.
 const secondKindsFormat = 6
 
-// firstKindsID is the id of the object that says where the first generation ends; see shared.Upgrade.Index.
-const firstKindsID = "first-kinds"
-
 // markFirstKinds returns the op that keeps HasFirstKinds correct once the format no longer tells. Formats 1 and 2 have no objects.
 func markFirstKinds(view *fsm.View) []fsm.Op {
-	op := shared.Upgrades.Put(firstKindsID, shared.Upgrade{Index: view.Index()}, nil)
+	op := shared.Upgrades.Put(shared.UpgradeFirstKindsID, shared.Upgrade{Index: view.Index()}, nil)
 	if view.Format() >= secondKindsFormat || view.Format() < fsm.FormatOf(op) {
 		return nil
 	}
@@ -32,6 +29,6 @@ func markFirstKinds(view *fsm.View) []fsm.Op {
 
 // HasFirstKinds reports whether an object was written while the fleet knew only the first generation of kinds of incidents.
 func HasFirstKinds(view *fsm.View, o *fsm.Object) bool {
-	end, _ := shared.Upgrades.Get(view, firstKindsID)
+	end, _ := shared.Upgrades.Get(view, shared.UpgradeFirstKindsID)
 	return view.Format() < secondKindsFormat || o.Revision <= end.Index
 }

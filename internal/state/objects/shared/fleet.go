@@ -6,22 +6,28 @@ import (
 	"github.com/palisade/palisade/internal/state/objects"
 )
 
-// UpgradeName is the name of Upgrades.
-const UpgradeName = "upgrade"
+// Upgrades holds what the fleet stores about its upgrades: at most three objects, with the ids below.
+var Upgrades = objects.Declare(objects.Spec[Upgrade]{Name: "upgrade"})
 
-// Upgrade has the fields of three objects. Each of them uses only its own.
+const (
+	// UpgradeTimerID is the administrator's setting for finishing upgrades automatically. It is missing until one is set.
+	UpgradeTimerID = "timer"
+	// UpgradeReadyID exists from the time when all nodes have the new version until the upgrade is final, or a node is downgraded.
+	UpgradeReadyID = "ready"
+	// UpgradeFirstKindsID marks the objects that were written before format 6 added more kinds of incidents; see package floor.
+	UpgradeFirstKindsID = "first-kinds"
+)
+
+// Upgrade is the value of an object in Upgrades. The object's id decides which fields are set.
 type Upgrade struct {
-	// FinishAfter is the setting that says when an upgrade becomes final by itself.
+	// FinishAfter is how long an upgrade waits before it becomes final by itself. Set for UpgradeTimerID.
 	FinishAfter string `json:"finish_after,omitempty"`
-	// Format is a command format that all nodes can read, and Since is the time from which they can.
+	// Format is the new data format, and Since is the time from which all nodes can read it. Set for UpgradeReadyID.
 	Format uint32    `json:"format,omitempty"`
 	Since  time.Time `json:"since,omitzero"`
-	// Index is the log index up to which the fleet had only the first generation of kinds of incidents.
+	// Index is the last log index before the new kinds of incidents. Set for UpgradeFirstKindsID.
 	Index uint64 `json:"index,omitempty"`
 }
-
-// Upgrades are written by feature/upgrade.
-var Upgrades = objects.Declare(objects.Spec[Upgrade]{Name: UpgradeName})
 
 // BillingRate limits how many accounts one billing system may block in an hour.
 type BillingRate struct {
