@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/internal/state/floor"
 )
 
-// raiseAgain is the longest pause between two looks at a log that is below fsm.Floor.
+// raiseAgain is the longest pause between two attempts to raise a log that is below fsm.Floor.
 const raiseAgain = 2 * time.Second
 
 // keepFloor raises the log to fsm.Floor as soon as all members read that, without waiting for a write. It returns once the log has that
@@ -32,9 +32,10 @@ func (c *Cluster) keepFloor(ctx context.Context) {
 }
 
 // proposeBelowFloor proposes a command while this node's state is below fsm.Floor. The command waits for the raise. If old members prevent
-// the raise, this node decides whether their log takes the command: a leader with an old build would let all objects pass.
+// the raise, this node decides whether their log takes the command: a leader with an old build would accept any object.
 func (c *Cluster) proposeBelowFloor(ctx context.Context, cmd fsm.Command) (fsm.Result, error) {
-	// The state may only lag. A node's own entry can't wait for that: after a move, the leader may need it to reach the node.
+	// Catch up first: the log may have been raised already. A node's report about itself skips this, because it may carry the new address
+	// that the leader needs to reach the node.
 	if _, ownEntry := cmd.Op.(fsm.PutNode); !ownEntry {
 		if _, err := c.ReadIndex(ctx); err != nil {
 			return fsm.Result{}, ended(false, err)
@@ -63,7 +64,7 @@ func (c *Cluster) raise(ctx context.Context) error {
 		return ctx.Err()
 	}
 	view := c.store.View()
-	if old := view.BelowFloor(); view.HeldBelowFloor() && len(old) == 1 && old[0].ID == c.id { // its entry is from before this start
+	if old := view.BelowFloor(); view.HeldBelowFloor() && len(old) == 1 && old[0].ID == c.id { // our stored version is outdated
 		self := *old[0]
 		self.Version, self.Format = c.opts.Version, fsm.Format
 		if _, err := c.proposeRepeatable(ctx, fsm.PutNode{Node: self}); err != nil {

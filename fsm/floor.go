@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// Floor is the lowest format that this build works with. It reads all earlier ones, but its code writes without asking whether the log has
-// Floor. So a log with an earlier format is raised before anything else is written, see cluster/floor.go. While a member can't read Floor,
-// the log keeps its format, and takes only the ops that admitsBelowFloor accepts.
+// Floor is the lowest data format that this build works with. It reads all earlier formats, but code that writes assumes at least this one.
+// So an older log is raised to Floor before anything else is written, see cluster/floor.go. While a member can't read Floor, the log keeps
+// its format, and takes only the ops that admitsBelowFloor accepts.
 const Floor = 17
 
 // FloorRelease is the first release that reads Floor.
