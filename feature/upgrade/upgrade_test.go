@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
+	"fmt"
 	"net/http/httptest"
 	"strings"
 	"testing"
@@ -66,6 +67,10 @@ func TestFinish(t *testing.T) {
 	for range 2 {
 		call("POST", "/v1/upgrade/finish", "root", "", 200, &state)
 		want("final", fsm.Format)
+	}
+	// An earlier release with the same format can still be installed, so the text must not rule out all of them.
+	if text := state.Text(); !strings.Contains(text, fmt.Sprint("older than ", fsm.Format)) {
+		t.Errorf("a final upgrade does not name the format that limits going back: %s", text)
 	}
 	call("PUT", "/v1/upgrade", "root", `{"finish_after":"soon"}`, 422, &p)
 	for _, after := range []string{"14d", "never"} {

@@ -8,7 +8,7 @@ import (
 
 // Upgrade says how far an upgrade of the fleet is. Until it is final, each node can go back to the version that it had before.
 type Upgrade struct {
-	State   string    `json:"state" enum:"final,rolling,waiting" doc:"final: no node can go back to an earlier version. rolling: some nodes have an older version than others. waiting: all nodes have the new version, and each can still go back"`
+	State   string    `json:"state" enum:"final,rolling,waiting" doc:"final: no node can go back to a version with an older data format. rolling: some nodes have an older version than others. waiting: all nodes have the new version, and each can still go back"`
 	Format  uint32    `json:"format" doc:"Command format of the fleet's log" example:"4"`
 	Next    uint32    `json:"next" doc:"Command format that the log has once the upgrade is final" example:"5"`
 	Behind  []string  `json:"behind" nullable:"false" doc:"The nodes that have an older version"`
@@ -36,7 +36,7 @@ const FinishNever = "never"
 func (u *Upgrade) Text() string {
 	switch {
 	case u.State == UpgradeFinal:
-		return "final: no node can go back to an earlier version"
+		return fmt.Sprintf("final: no node can go back to a version whose data format is older than %d", u.Format)
 	case u.State == UpgradeRolling:
 		return "not final: each node can go back; still on an older version: " + strings.Join(u.Behind, ", ")
 	case u.FinalAt.IsZero():
