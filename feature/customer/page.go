@@ -36,7 +36,8 @@ type accountPage struct {
 	Incidents  []card
 	At         string
 
-	offers [][]customers.Fixed // for each button "I have fixed it", its incidents or its block
+	offers      [][]customers.Fixed // for each button "I have fixed it", its incidents or its block
+	awaitsTrial bool                // the customer has asked for a trial, and the leader has not begun it yet
 }
 
 // card describes a block, an exemption or an incident.

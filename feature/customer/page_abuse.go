@@ -13,6 +13,9 @@ import (
 // sayPause is how long a customer has to wait before pressing the same "I have fixed it" button again.
 const sayPause = time.Hour
 
+// trialWait is how long after the click the page keeps reloading itself if the leader does not begin the trial.
+const trialWait = 2 * time.Minute
+
 // abuseCard describes the incidents of one VM and cause that still need the customer, together with their blocks.
 func (v *visit) abuseCard(group []*answered) card {
 	main := mainOf(group)
@@ -86,6 +89,9 @@ func (v *visit) addButton(c *card, group []*answered, blocks []*fsm.Block) {
 		offered := i.live && !i.overridden && !i.answer.TrialFrom.IsZero()
 		said, _ := customers.KindFixed.Get(v.view, i.object.ID)
 		startsTrial = startsTrial || offered && !i.answer.TrialFrom.After(v.now) && said.At.Before(i.answer.TrialFrom)
+		if offered && !said.At.Before(i.answer.TrialFrom) && v.now.Sub(said.At) < trialWait {
+			v.out.awaitsTrial = true
+		}
 		if len(i.blocks) > 0 {
 			liftable = liftable && offered
 			if i.answer.TrialFrom.After(from) {

@@ -286,6 +286,33 @@ func TestThePagePromisesATrialOnlyWhileThePolicyIsInCharge(t *testing.T) {
 	}
 }
 
+// The click is stored before the leader lifts the blocks, so the page that follows it can still show them.
+func TestThePageReloadsUntilTheTrialBegins(t *testing.T) {
+	const reloads = `http-equiv="refresh"`
+	b := newBed(t)
+	now := time.Now().UTC().Truncate(time.Second)
+	b.Apply(fsmtest.PutObject(incident.Object, "i1", incident.Incident{VM: "web", Owner: "alice", Kind: "mail", Began: now}, 0))
+	block := b.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Reason: "abuse", EndsAt: now.Add(time.Hour)}).Block
+	respond := func(trialFrom time.Time, onTrial bool) {
+		a := shared.Response{State: "acting", Blocks: []string{block.ID}, Until: block.EndsAt, TrialFrom: trialFrom, OnTrial: onTrial}
+		b.Apply(fsmtest.PutObject(shared.ResponseName, "i1", a, 0))
+	}
+	respond(now, false)
+	b.shows("alice", "<button", "!"+reloads)
+	if _, page := b.visit(b.link("alice"), "fixed=i1"); !strings.Contains(page, reloads) {
+		t.Errorf("the page after the click stays as it is:\n%s", page)
+	}
+	respond(now, true)
+	b.shows("alice", "!"+reloads)
+	respond(now.Add(time.Hour), false) // the abuse has returned
+	b.shows("alice", "!"+reloads)
+	respond(time.Time{}, false) // the policy has no trials
+	b.shows("alice", "!"+reloads)
+	respond(now, false)
+	b.later.Store(int64(trialWait + time.Second))
+	b.shows("alice", "You told us", "!"+reloads)
+}
+
 func TestAVagueReportShowsItsPeriod(t *testing.T) {
 	b, now := newBed(t), time.Now().UTC()
 	c := &incident.Case{ConfirmedBy: "root", From: now.AddDate(0, 0, -7), To: now}
