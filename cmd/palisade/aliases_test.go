@@ -65,7 +65,8 @@ func TestWordsThatAreNoCommandsAreRefused(t *testing.T) {
 		"customer link ann": "account", "account link ann": "url", "user scope ann viewer": "role",
 		"app link shop db:3306": "connect", "app unlink shop db": "disconnect",
 		"token create ci --scope viewer": "mean:\n  --role", "app run shop --link db:3306": "mean:\n  --connect",
-		"vm set web --no-protection": "unknown flag", "--ca-file ca.pem status": "unknown flag",
+		"vm set web --do-not-block-until 1d": "exemption add", "vm set web --no-protection": "exemption rm",
+		"--ca-file ca.pem status": "unknown flag",
 	} {
 		var stderr strings.Builder
 		code := run(t.Context(), append(strings.Fields(line), "--socket", t.TempDir()+"/none"), io.Discard, &stderr)

@@ -132,7 +132,11 @@ func FlagHint(n *kong.Node, name string) string {
 	if lines != nil {
 		hint += "\nYou may mean:\n  " + strings.Join(lines, "\n  ")
 	}
-	return hint
+	byCommand := map[string]string{
+		"do-not-block-until": "\nTo give time to pay: palisade exemption add TARGET --reason unpaid --until TIME",
+		"no-protection":      "\nTo end an exemption or the time to pay: palisade exemption rm ID",
+	}
+	return hint + byCommand[name]
 }
 
 // mentions reports whether a text has a word, in the singular or the plural.
