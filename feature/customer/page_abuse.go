@@ -13,8 +13,8 @@ import (
 // sayPause is how long a customer has to wait before pressing the same "I have fixed it" button again.
 const sayPause = time.Hour
 
-// trialWait is how long after the click the page keeps reloading itself if the leader does not begin the trial.
-const trialWait = 2 * time.Minute
+// maxReloadTime limits how long the page keeps reloading itself while it waits for a trial to begin.
+const maxReloadTime = 2 * time.Minute
 
 // abuseCard describes the incidents of one VM and cause that still need the customer, together with their blocks.
 func (v *visit) abuseCard(group []*answered) card {
@@ -87,10 +87,13 @@ func (v *visit) addButton(c *card, group []*answered, blocks []*fsm.Block) {
 		}
 		fixed = append(fixed, customers.Fixed{Incident: i.object.ID, VM: i.VM, Kind: i.Kind})
 		offered := i.live && !i.overridden && !i.answer.TrialFrom.IsZero()
-		said, _ := customers.KindFixed.Get(v.view, i.object.ID)
-		startsTrial = startsTrial || offered && !i.answer.TrialFrom.After(v.now) && said.At.Before(i.answer.TrialFrom)
-		if offered && !said.At.Before(i.answer.TrialFrom) && v.now.Sub(said.At) < trialWait {
-			v.out.awaitsTrial = true
+		if offered && !i.answer.TrialFrom.After(v.now) {
+			click, _ := customers.KindFixed.Get(v.view, i.object.ID)
+			if click.At.Before(i.answer.TrialFrom) { // the customer has not asked for this trial yet
+				startsTrial = true
+			} else if v.now.Sub(click.At) < maxReloadTime {
+				v.out.awaitsTrial = true
+			}
 		}
 		if len(i.blocks) > 0 {
 			liftable = liftable && offered

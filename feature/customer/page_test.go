@@ -309,7 +309,7 @@ func TestThePageReloadsUntilTheTrialBegins(t *testing.T) {
 	respond(time.Time{}, false) // the policy has no trials
 	b.shows("alice", "!"+reloads)
 	respond(now, false)
-	b.later.Store(int64(trialWait + time.Second))
+	b.later.Store(int64(maxReloadTime + time.Second))
 	b.shows("alice", "You told us", "!"+reloads)
 }
 

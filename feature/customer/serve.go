@@ -70,7 +70,7 @@ func (d *document) Sections() []section {
 	return slices.DeleteFunc(all, func(s section) bool { return len(s.Cards) == 0 })
 }
 
-// Reloads reports whether the page is about to be outdated. It has no script, so the browser must fetch it again.
+// Reloads reports whether the browser should fetch the page again shortly, because the leader is about to lift the blocks for a trial.
 func (d *document) Reloads() bool { return d.accountPage != nil && d.awaitsTrial }
 
 // ContactLink returns the link for the hoster's contact, or "" if that is not a URL, an e-mail address or a phone number.
