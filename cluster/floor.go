@@ -31,11 +31,12 @@ func (c *Cluster) keepFloor(ctx context.Context) {
 	}
 }
 
-// proposeBelowFloor proposes a command while this node's state is below fsm.Floor. The command waits for the raise. If old members prevent
-// the raise, this node decides whether their log takes the command: a leader with an old build would accept any object.
+// proposeBelowFloor proposes a command while this node's state has a format older than fsm.Floor. It first tries to raise the format. If
+// old members prevent that, it refuses the commands that they would misread. The leader can't be left to check, because it may be one of
+// those members.
 func (c *Cluster) proposeBelowFloor(ctx context.Context, cmd fsm.Command) (fsm.Result, error) {
-	// Catch up first: the log may have been raised already. A node's report about itself skips this, because it may carry the new address
-	// that the leader needs to reach the node.
+	// Another node may have raised the format already, so catch up with the leader first. PutNode must not wait for that: if this node's
+	// address has changed, the leader can reach it only after that command.
 	if _, ownEntry := cmd.Op.(fsm.PutNode); !ownEntry {
 		if _, err := c.ReadIndex(ctx); err != nil {
 			return fsm.Result{}, ended(false, err)

@@ -5,9 +5,10 @@ import (
 	"slices"
 )
 
-// Floor is the lowest data format that this build works with. It reads all earlier formats, but code that writes assumes at least this one.
-// So an older log is raised to Floor before anything else is written, see cluster/floor.go. While a member can't read Floor, the log keeps
-// its format, and takes only the ops that admitsBelowFloor accepts.
+// Floor is the oldest data format that this build writes. It still reads all older formats.
+//
+// A fleet with an older format is upgraded ("raised") to Floor before the first write; see cluster/floor.go. That has to wait while any
+// member runs a build that can't read Floor. Until then, the fleet accepts only the ops that admitsBelowFloor lists.
 const Floor = 17
 
 // FloorRelease is the first release that reads Floor.

@@ -68,7 +68,7 @@ func TestFinish(t *testing.T) {
 		call("POST", "/v1/upgrade/finish", "root", "", 200, &state)
 		want("final", fsm.Format)
 	}
-	// An earlier release with the same format can still be installed, so the text must not rule out all of them.
+	// Nodes can still be downgraded to a release with the same format, so the text must name the oldest format that works.
 	if text := state.Text(); !strings.Contains(text, fmt.Sprint("older than ", fsm.Format)) {
 		t.Errorf("a final upgrade does not name the format that limits going back: %s", text)
 	}

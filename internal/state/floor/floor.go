@@ -18,8 +18,8 @@ func Ops(view *fsm.View) []fsm.Op {
 // secondKindsFormat is the format of the first release with the second generation of kinds of incidents, see feature/internal/kinds.
 const secondKindsFormat = 6
 
-// markFirstKinds returns an op that records the current log index, if the log is older than secondKindsFormat. HasFirstKinds needs that
-// index, because after the raise the log's format no longer shows which objects are that old. Formats 1 and 2 have no objects to mark.
+// markFirstKinds returns the op that stores the last log index of a fleet that is older than secondKindsFormat. Raising the format would
+// otherwise hide which objects such a fleet wrote, and HasFirstKinds needs to know. Formats 1 and 2 had no objects, and need no op.
 func markFirstKinds(view *fsm.View) []fsm.Op {
 	op := shared.Upgrades.Put(shared.UpgradeFirstKindsID, shared.Upgrade{Index: view.Index()}, nil)
 	if view.Format() >= secondKindsFormat || view.Format() < fsm.FormatOf(op) {
