@@ -134,12 +134,6 @@ type CanaryConfig struct {
 
 const canaryOn, canaryOff = "on", "off"
 
-// NftablesConfig says how the agent learns that another program has changed its tables. It always checks them every 50 ms.
-type NftablesConfig struct {
-	// Events makes it also listen to the kernel's events. Then large transactions of all programs on the machine need much kernel memory.
-	Events bool `toml:"events"`
-}
-
 // AuditConfig limits the audit in data_dir/audit. Whole files are deleted, so a record can stay until the rest of its file is old enough.
 // If the audit exceeds MaxBytes, the records that nodes wrote by themselves are shortened first. If that is not enough, the oldest files
 // are deleted early.

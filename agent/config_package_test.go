@@ -74,7 +74,7 @@ func TestTheConfigOfThePackage(t *testing.T) {
 			return
 		}
 		for i := range v.NumField() {
-			if key := v.Type().Field(i).Tag.Get("toml"); key != "-" {
+			if key := v.Type().Field(i).Tag.Get("toml"); key != "-" && key != "nftables" { // see olddata.go
 				walk(v.Field(i), path+"."+key)
 			}
 		}

@@ -127,13 +127,7 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 	w.plan.add(stageKernel, "enforcer", h.enforcer.Run)
 	w.plan.add(stageKernel, "lists", h.lists.Run)
 	if w.cfg.Nftables.Events {
-		w.plan.add(stageKernel, "events of nftables", func(ctx context.Context) error {
-			if err := t.changes.Listen(ctx, 0, h.enforcer.LookNow); err != nil {
-				log.Error("changes by other programs are only found by the regular checks", "err", err)
-				<-ctx.Done()
-			}
-			return nil
-		})
+		log.Warn("nftables.events has no effect: the agent checks its tables every 50 ms. Remove the key from the config")
 	}
 	w.plan.add(stageKernel, "links", h.links.Run)
 	w.plan.add(stageKernel, "bridges", bridges.Run)

@@ -19,12 +19,6 @@ const lookInterval = loop.BaseTick
 // emptyLookFactor lengthens the interval while the tables hold no block, when tampering lets no packet through.
 const emptyLookFactor = 5
 
-// lookPause is the least time between two checks, so that a program which changes its rules all the time can't keep the agent busy.
-const lookPause = 10 * time.Millisecond
-
-// LookNow makes the enforcer check all tables for changes by other programs without waiting for the next regular check.
-func (e *Enforcer) LookNow() { loop.Wake(e.lookCh) }
-
 // watch restores the tables after changes by other programs, until ctx ends.
 func (e *Enforcer) watch(ctx context.Context) {
 	tick := time.NewTimer(loop.UntilTick(e.interval))
@@ -38,14 +32,7 @@ func (e *Enforcer) watch(ctx context.Context) {
 			e.look(ctx)
 		case <-e.lookCh:
 			tick.Reset(e.untilLook())
-			e.look(ctx) // blocks come before lists and features
-			if e.lists != nil {
-				loop.Wake(e.lists.lookCh)
-			}
-			for _, r := range e.reconcilers {
-				loop.Wake(r.lookCh)
-			}
-			loop.Sleep(ctx, lookPause)
+			e.look(ctx)
 		}
 	}
 }
@@ -60,7 +47,7 @@ func (e *Enforcer) untilLook() time.Duration {
 // setEmpty records whether the tables hold no block. With the first block they are checked at once.
 func (e *Enforcer) setEmpty(empty bool) {
 	if wasEmpty := e.empty.Swap(empty); wasEmpty && !empty {
-		e.LookNow()
+		loop.Wake(e.lookCh)
 	}
 }
 

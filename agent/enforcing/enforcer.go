@@ -41,6 +41,7 @@ var _ Kernel = (*nft.Kernel)(nil)
 //   - A change that failed is retried, and receipts wait for it.
 type Enforcer struct {
 	syncLoop
+	lookCh   chan struct{} // signals that the kernel is to be checked at once
 	log      *slog.Logger
 	kernel   Kernel
 	freed    func([]fsm.MAC)             // called with MAC addresses that are no longer blocked; must not block; may be nil
@@ -140,6 +141,7 @@ func New(o Options) *Enforcer {
 		syncLoop: newSyncLoop(o.Store, o.CaughtUp), log: o.Logger, kernel: o.Kernel, lists: o.Lists,
 		canary: o.Canary, freed: o.Freed, held: o.Held, registry: o.Registry, incidents: o.Incidents,
 		compiler: enforce.NewCompiler(),
+		lookCh:   make(chan struct{}, 1),
 		local:    enforce.Local{Node: o.Node, Venet: o.Venet, ProxmoxPrefix: o.ProxmoxPrefix},
 		standing: newStanding(),
 		inForce:  inForce{since: map[string]receipt{}},

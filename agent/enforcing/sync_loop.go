@@ -19,7 +19,6 @@ type syncLoop struct {
 	store    *fsm.Store
 	caughtUp <-chan struct{} // closed once the state was as new as the leader's
 	localCh  chan struct{}   // signals a change of enforce.Local
-	lookCh   chan struct{}   // signals that the kernel is to be checked at once
 	interval time.Duration   // between two checks of the kernel
 	counting time.Duration   // between two readings of counters
 	alive    chan struct{}   // read by the loop, see Alive
@@ -28,7 +27,7 @@ type syncLoop struct {
 
 func newSyncLoop(store *fsm.Store, caughtUp <-chan struct{}) syncLoop {
 	return syncLoop{store: store, caughtUp: caughtUp, localCh: make(chan struct{}, 1), interval: lookInterval, counting: time.Second,
-		lookCh: make(chan struct{}, 1), alive: make(chan struct{})}
+		alive: make(chan struct{})}
 }
 
 // Alive returns nil as soon as the loop is ready for its next step. It returns an error when ctx ends.
@@ -71,9 +70,7 @@ func (l syncLoop) runLoop(ctx context.Context, t callbacks) {
 	defer check.Stop()
 	count := time.NewTimer(loop.UntilTick(l.counting))
 	defer count.Stop()
-	lookNow := l.lookCh
 	if t.check == nil {
-		lookNow = nil
 		check.Stop()
 		count.Stop()
 	}
@@ -92,8 +89,6 @@ func (l syncLoop) runLoop(ctx context.Context, t callbacks) {
 			t.local()
 		case <-storeCaughtUp:
 			storeCaughtUp, goal = nil, l.store.View().Index()
-		case <-lookNow:
-			t.check(ctx)
 		case <-check.C:
 			if t.check(ctx) {
 				check.Reset(loop.UntilTick(l.interval))

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 
-	"github.com/mdlayher/netlink"
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
@@ -62,8 +61,6 @@ type Changes struct {
 	// again by a list that is loading before a waiting block has woken up.
 	turn chan struct{}
 	made uint32
-	// events is the socket of Listen while that runs.
-	events *netlink.Conn
 }
 
 // NewChanges returns a Changes for a process that has not changed any rules yet.
@@ -104,7 +101,6 @@ type committer func(context.Context, *nfnetlink.Batch) error
 // the rules.
 func (c *connection) commit(ctx context.Context, b *nfnetlink.Batch) error {
 	defer c.opts.Changes.take()()
-	defer c.opts.Changes.pauseEvents()()
 	return c.wire.Commit(ctx, b)
 }
 
@@ -112,7 +108,6 @@ func (c *connection) commit(ctx context.Context, b *nfnetlink.Batch) error {
 // something, because the kernel does not count one without effect.
 func (c *connection) commitSure(ctx context.Context, b *nfnetlink.Batch) error {
 	defer c.opts.Changes.take()()
-	defer c.opts.Changes.pauseEvents()()
 	err := c.wire.Commit(ctx, b)
 	if err == nil && b.Len() > 0 {
 		c.opts.Changes.made++

@@ -10,20 +10,18 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 )
 
-// flush measures how long a node is without its rules after another program has flushed all, with and without the events of nftables.
+// flush measures how long a node is without its rules after another program has flushed all.
 func (b *bench) flush(ctx context.Context) error {
-	for _, way := range []struct{ name, config, target string }{{"polling", "", ""}, {"events", "[nftables]\nevents = true\n", "< 5 ms"}} {
-		err := b.upOf(ctx, fleet.Options{Prefix: "palflush", Nodes: 1, GuestsPerNode: 2, Config: way.config})
-		var took []time.Duration
-		if err == nil {
-			took, err = b.timesToRestore(ctx)
-		}
-		if err := errors.Join(err, b.down(ctx)); err != nil {
-			return err
-		}
-		b.duration("flush ruleset -> blocks are back, "+way.name+", median", quantile(took, 0.5), way.target)
-		b.duration("flush ruleset -> blocks are back, "+way.name+", slowest", quantile(took, 1), "")
+	err := b.upOf(ctx, fleet.Options{Prefix: "palflush", Nodes: 1, GuestsPerNode: 2})
+	var took []time.Duration
+	if err == nil {
+		took, err = b.timesToRestore(ctx)
 	}
+	if err := errors.Join(err, b.down(ctx)); err != nil {
+		return err
+	}
+	b.duration("flush ruleset -> blocks are back, median", quantile(took, 0.5), "")
+	b.duration("flush ruleset -> blocks are back, slowest", quantile(took, 1), "")
 	return nil
 }
 
