@@ -61,6 +61,22 @@ contents:
     dst: /etc/libvirt/hooks/qemu.d/palisade
     type: config|noreplace
     file_info: {mode: 0755}
+  - dst: /usr/lib/palisade
+    type: dir
+    packager: deb
+    file_info: {mode: 0755}
+  - src: nft
+    dst: /usr/lib/palisade/nft
+    packager: deb
+    file_info: {mode: 0755}
+  - src: nftables-dropin.conf
+    dst: /usr/lib/palisade/nftables-dropin.conf
+    packager: deb
+    file_info: {mode: 0644}
+  - src: nftables-generator
+    dst: /lib/systemd/system-generators/palisade-nftables
+    packager: deb
+    file_info: {mode: 0755}
   - src: palisade.sysusers
     dst: /usr/lib/sysusers.d/palisade.conf
     file_info: {mode: 0644}

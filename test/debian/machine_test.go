@@ -50,19 +50,29 @@ func online(t *testing.T, argv ...string) string {
 // newDisk creates a machine without a network, which does not run yet.
 func newDisk(t *testing.T) *machine {
 	t.Helper()
-	system := debroot.Get(t, "bookworm", "systemd", "systemd-sysv", "dbus", "iproute2", "nftables", "procps", "man-db", "rpm", "python3")
+	return newDiskOf(t, "bookworm")
+}
+
+func newDiskOf(t *testing.T, release string) *machine {
+	t.Helper()
+	system := debroot.Get(t, release, "systemd", "systemd-sysv", "dbus", "iproute2", "nftables", "procps", "man-db", "rpm", "python3")
 	return &machine{Machine: nspawn.New(t, system), t: t, dir: t.TempDir()}
 }
 
 // newMachine creates the disk and the network of the machine, which does not run yet.
 func newMachine(t *testing.T) *machine {
 	t.Helper()
+	return newMachineOf(t, "bookworm")
+}
+
+func newMachineOf(t *testing.T, release string) *machine {
+	t.Helper()
 	t.Cleanup(func() {
 		for _, ns := range []string{machineNS, guestNS, outsideNS, wireNS} {
 			_, _ = command.Try("ip", "netns", "del", ns)
 		}
 	})
-	m := newDisk(t)
+	m := newDiskOf(t, release)
 	m.wires()
 	m.write("/etc/systemd/system/test-network.service", `[Unit]
 DefaultDependencies=no

@@ -160,7 +160,7 @@ func TestSlowPackage(t *testing.T) {
 		})
 		silent(t, "stopped and started", victims, since)
 	})
-	t.Run("nftables restarted", func(t *testing.T) { blocked, since = m.flushed(t, victims) })
+	t.Run("flushed by hand", func(t *testing.T) { blocked, since = m.flushed(t, victims) })
 	t.Run("upgrade", func(t *testing.T) {
 		pid := m.property("palisade.service", "MainPID")
 		m.write("/usr/sbin/policy-rc.d", "#!/bin/sh\nexit 101\n")
@@ -252,6 +252,9 @@ func (m *machine) files() {
 		"/lib/systemd/system/palisade-openvz-events@.service": "644 root:root",
 		"/lib/systemd/system/palisade-kernel-log.socket":      "644 root:root",
 		"/lib/systemd/system/palisade-kernel-log@.service":    "644 root:root",
+		"/usr/lib/palisade/nft":                               "755 root:root",
+		"/usr/lib/palisade/nftables-dropin.conf":              "644 root:root",
+		"/lib/systemd/system-generators/palisade-nftables":    "755 root:root",
 		"/usr/lib/sysusers.d/palisade.conf":                   "644 root:root",
 		"/usr/lib/tmpfiles.d/palisade.conf":                   "644 root:root",
 		"/etc/palisade":                                       "750 root:palisade",
@@ -402,12 +405,12 @@ func (m *machine) sandbox() {
 	}
 }
 
-// flushed restarts Debian's own firewall, which flushes all rules. It returns the restored rules, and the time from which they are in
+// flushed loads Debian's own firewall by hand, which flushes all rules. It returns the restored rules, and the time from which they are in
 // force.
 func (m *machine) flushed(t *testing.T, victims []*probe.Flow) (blocked string, since time.Time) {
 	before := m.rules()
-	m.must("systemctl", "restart", "nftables.service")
-	pauses, begin := rig.WatchPauses(t), time.Now()         // measure only from here: the restart takes longer than the rules are missing
+	m.must("nft", "-f", "/etc/nftables.conf")
+	pauses, begin := rig.WatchPauses(t), time.Now()         // measure only from here: the command takes longer than the rules are missing
 	m.eventually("the rules are back", func() (err error) { // the addresses are restored before the rules that use them
 		rules := m.rules()
 		for table := range strings.SplitSeq(before, "\n}\n") {
@@ -417,10 +420,10 @@ func (m *machine) flushed(t *testing.T, victims []*probe.Flow) (blocked string, 
 	})
 	since = time.Now()
 	if err := wants(m.rules(), "table inet filter"); err != nil { // from /etc/nftables.conf
-		t.Errorf("nftables was not restarted: %v", err)
+		t.Errorf("the firewall was not loaded: %v", err)
 	}
 	m.must("nft", "delete", "table", "inet", "filter")
-	silent(t, "nftables restarted", victims, since)
+	silent(t, "flushed", victims, since)
 	last := begin
 	for _, fl := range victims {
 		received := report(t, fl).Received
@@ -429,10 +432,10 @@ func (m *machine) flushed(t *testing.T, victims []*probe.Flow) (blocked string, 
 		}
 	}
 	open := pauses.Ran(begin, last)
-	t.Logf("the last packet passed %v after the restart, the rules were back after %v", open.Round(time.Millisecond),
+	t.Logf("the last packet passed %v after the flush, the rules were back after %v", open.Round(time.Millisecond),
 		pauses.Ran(begin, since).Round(time.Millisecond))
 	if open > time.Second { // the promise of one second, without the pauses of the machine
-		t.Errorf("a packet passed %v after nftables was restarted", open)
+		t.Errorf("a packet passed %v after the flush", open)
 	}
 	return m.rules(), since
 }

@@ -14,9 +14,10 @@ import (
 
 // HookCmd has the commands that other programs of the node call.
 type HookCmd struct {
-	Libvirt HookLibvirtCmd `cmd:"" help:"Called by libvirt: let a VM migrate here only if this node's kernel has all blocks that apply to it."`
-	Incus   HookIncusCmd   `cmd:"" hidden:"" help:"Called by systemd: let the agent list the instances of Incus or LXD, and nothing else."`
-	Wait    HookWaitCmd    `cmd:"" hidden:"" help:"Called by systemd: delay the hypervisor at boot until the agent can block VMs."`
+	Libvirt  HookLibvirtCmd  `cmd:"" help:"Called by libvirt: let a VM migrate here only if this node's kernel has all blocks that apply to it."`
+	Incus    HookIncusCmd    `cmd:"" hidden:"" help:"Called by systemd: let the agent list the instances of Incus or LXD, and nothing else."`
+	Wait     HookWaitCmd     `cmd:"" hidden:"" help:"Called by systemd: delay the hypervisor at boot until the agent can block VMs."`
+	Nftables HookNftablesCmd `cmd:"" hidden:"" help:"Called by nftables.service: print nft's command as a script that spares Palisade's tables."`
 }
 
 // HookIncusCmd is the program of palisade-incus.service. Its standard input is the listening socket.

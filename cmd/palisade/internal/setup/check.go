@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"net/netip"
 	"os"
@@ -199,16 +200,17 @@ func (c *checker) kernel(ctx context.Context) {
 	if root, port := os.DirFS("/"), c.Config.Redirect.Port; ufw.Enabled(root) && ufw.LacksPageRule(root, port) {
 		c.add("firewall", Warning, "ufw needs two rules for the suspension page: %s", ufw.PageAdvice(port))
 	}
-	rules, _ := os.ReadFile("/etc/nftables.conf") // most machines have none
-	_, disabled := os.Stat("/etc/systemd/system/sysinit.target.wants/nftables.service")
-	if disabled == nil && strings.Contains(string(rules), "table netdev palisade") {
-		c.add("firewall", Warning, "/etc/nftables.conf has Palisade's rules for devices that may not exist at boot, "+
-			"and nft then refuses the whole file; remove the tables named palisade* from it")
+	if firewallFlushes(os.DirFS("/")) {
+		c.add("firewall", Warning, "on this system, each reload of nftables.service lifts all blocks for a moment; see "+
+			"docs/design/packets.md#beside-other-firewalls")
 	}
-	if disabled == nil && strings.Contains(string(rules), "\nflush ruleset") {
-		c.add("firewall", Warning, "each restart of nftables.service lifts all blocks for a moment; "+
-			"remove \"flush ruleset\" from /etc/nftables.conf, and reload the service instead of restarting it")
-	}
+}
+
+// firewallFlushes reports whether nftables.service is enabled without the package's drop-in, which would spare Palisade's tables.
+func firewallFlushes(root fs.FS) bool {
+	enabled, _ := fs.Glob(root, "etc/systemd/system/*.wants/nftables.service") // the pattern is valid
+	_, noDropIn := fs.Lstat(root, "run/systemd/generator/nftables.service.d/palisade.conf")
+	return len(enabled) > 0 && noDropIn != nil
 }
 
 func (c *checker) clock() {
