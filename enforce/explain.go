@@ -335,6 +335,8 @@ func (e *explainer) add(b *fsm.Block, d fsm.Direction, by string) {
 		h.rank, h.verdict, h.why = rankDrop, fsm.VerdictDrop, fmt.Sprintf("everything is dropped, because this node can't %s", b.Kind)
 	case kind == fsm.Drop:
 		h.rank, h.verdict, h.why = rankDrop, fsm.VerdictDrop, "everything is dropped"
+	case kind == fsm.Ports && e.toPorts(b) && (e.packet.Protocol == protocolICMP || e.packet.Protocol == protocolICMPv6):
+		h.rank, h.verdict, h.why = rankPorts, fsm.VerdictDrop, `ICMP is dropped, except "too big" and neighbour discovery`
 	case kind == fsm.Ports && e.toPorts(b):
 		h.rank, h.verdict, h.why = rankPorts, fsm.VerdictDrop, "packets to this port are dropped"
 	case kind == fsm.Ports:

@@ -2,6 +2,7 @@ package enforce
 
 import (
 	"fmt"
+	"math"
 	"strconv"
 	"strings"
 
@@ -39,6 +40,13 @@ type Terms struct {
 
 // maxRanges keeps the text of a Treatment below 255 bytes, the limit of names in nftables. A block with more ranges has several treatments.
 const maxRanges = 8
+
+// BytesFor returns how many bytes a limit of that many packets lets pass. The kernel counts a packet that an interface has merged from many
+// as one, so the bytes are limited too, to those of full-sized packets.
+func BytesFor(packets uint64) uint64 {
+	const mtu = 1500
+	return min(packets, math.MaxUint64/mtu) * mtu
+}
 
 // Treatment returns the terms as text.
 func (t Terms) Treatment() Treatment {

@@ -2,10 +2,8 @@ package restrict
 
 import (
 	"fmt"
-	"math"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/fsm"
@@ -101,26 +99,6 @@ func (s Set) Rules(d fsm.Direction, action string) (rules []string) {
 		rules = append(rules, fmt.Sprintf("%s @%s %s", k.Field(d), s.NameFor(k), action))
 	}
 	return rules
-}
-
-// Limit returns rules that drop what each of the cards sends or gets above the rate of a block, and the sets of their meters.
-func (s Set) Limit(block string, rate fsm.Rate, d fsm.Direction) (rules []string, meters []table.Set) {
-	for _, k := range s.Keys() {
-		drop, meter := DropAbove(block, rate, k, d)
-		rules, meters = append(rules, fmt.Sprintf("%s @%s %s", k.Field(d), s.NameFor(k), drop)), append(meters, meter)
-	}
-	return rules, meters
-}
-
-// DropAbove is Drop for packets above a rate. The set that it returns holds a separate meter for each value of the key.
-func DropAbove(block string, rate fsm.Rate, k Key, d fsm.Direction) (action string, meter table.Set) {
-	const burst = "128 kbytes" // a packet that an interface has merged from many could otherwise never pass a low limit
-	limit := fmt.Sprintf("%[1]d/second burst %[1]d packets", rate.Packets)
-	if rate.Packets == 0 {
-		limit = fmt.Sprintf("%d bytes/second burst %s", min(rate.Bits/8, math.MaxUint32), burst)
-	}
-	meter = table.Set{Name: fmt.Sprintf("%s_rate_%s_%s", block, d, k), Type: k.Type(), Dynamic: true, Size: 1 << 16, Timeout: time.Minute}
-	return fmt.Sprintf("update @%s { %s limit rate over %s } %s", meter.Name, k.Field(d), limit, Drop(block)), meter
 }
 
 // MatchPorts returns a test for each range of destination ports.

@@ -80,7 +80,7 @@ func chainName(m *measure, d fsm.Direction) string { return m.Block + "_" + stri
 // matches returns the match expressions for the packets of a block. Other packets are tested only against these.
 func matches(b *terms) []string {
 	if len(b.Ports) == 0 {
-		return []string{"meta l4proto != icmpv6", "meta l4proto icmpv6 @nh,56,8 != 255"} // neither ARP nor neighbour discovery
+		return []string{"meta l4proto >= 0"} // all IP packets
 	}
 	return restrict.MatchPorts(b.Ports)
 }
@@ -128,8 +128,9 @@ func only(vms restrict.Set, m *measure, d fsm.Direction) (chains []table.Chain, 
 	if len(m.Terms.Ports) == 0 {
 		drops, meters = vms.Limit(m.Block, m.Terms.Rate, d)
 	}
-	chain.Rules = append(chain.Rules, drops...)
-	return []table.Chain{chain}, meters
+	spared, bounds := vms.SpareControl(m.Terms.Ports, d)
+	chain.Rules = slices.Concat(chain.Rules, spared, drops)
+	return []table.Chain{chain}, append(meters, bounds...)
 }
 
 // allBut returns chains that apply a block to all VMs outside a set, also to those that are not reported yet, and the sets of their meters.
@@ -144,17 +145,23 @@ func allBut(exempt restrict.Set, m *measure, d fsm.Direction) (chains []table.Ch
 	for _, ofVM := range []string{name + " @taps", name + " @shared", kind + ` "tun"`, kind + ` "veth"`} {
 		chain.Rules = append(chain.Rules, ofVM+" goto "+drops.Name)
 	}
-	if len(m.Terms.Ports) > 0 {
-		drops.Rules = []string{restrict.Drop(m.Block)}
-		return []table.Chain{chain, drops}, nil
-	}
 	for _, k := range []restrict.Key{restrict.ByInterface, restrict.BySharedIPv4, restrict.BySharedIPv6} {
 		on := name + " @shared "
 		if k == restrict.ByInterface {
 			on = name + " != @shared "
 		}
-		drop, meter := restrict.DropAbove(m.Block, m.Terms.Rate, k, d)
-		drops.Rules, meters = append(drops.Rules, on+drop), append(meters, meter)
+		rules, sets := restrict.SpareControl(m.Block, m.Terms.Ports, k, d)
+		if len(m.Terms.Ports) == 0 {
+			above, rates := restrict.DropAbove(m.Block, m.Terms.Rate, k, d)
+			rules, sets = append(rules, above...), append(sets, rates...)
+		}
+		for _, rule := range rules {
+			drops.Rules = append(drops.Rules, on+rule)
+		}
+		meters = append(meters, sets...)
+	}
+	if len(m.Terms.Ports) > 0 {
+		drops.Rules = append(drops.Rules, restrict.Drop(m.Block))
 	}
 	return []table.Chain{chain, drops}, meters
 }

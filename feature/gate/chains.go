@@ -6,6 +6,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
 )
@@ -73,8 +74,9 @@ func (b builder) chain(name string, templates ...string) {
 	b.table.Chains = append(b.table.Chains, c)
 }
 
+// limit matches packets up to a rate. It bounds their bytes too, because a packet that an interface has merged from many counts as one.
 func limit(rate uint64) string {
-	return fmt.Sprintf("limit rate %[1]d/second burst %[1]d packets", rate)
+	return "limit rate " + restrict.PacketLimit(rate) + " limit rate " + restrict.ByteLimit(enforce.BytesFor(rate))
 }
 
 // count returns a statement that counts TCP and UDP packets.
@@ -119,7 +121,7 @@ func (b builder) gate(g *settings) {
 		b.table.Sets = append(b.table.Sets, counters)
 	}
 	flows := []string{"$in @answered_$ip$vm accept", "$in @overflow_$ip$vm accept"}
-	b.chain("gate$vm", slices.Concat(flows, b.allow(g.allowed), []string{
+	b.chain("gate$vm", slices.Concat(flows, b.allow(g.allowed), restrict.AcceptTooBig(), []string{
 		// Neighbour discovery: a router would have lowered the hop limit of 255.
 		"meta protocol ip6 meta l4proto icmpv6 @nh,56,8 255 accept",
 		// DHCP
@@ -175,8 +177,8 @@ func (b builder) class(c class) {
 	normal := limit(c.rates.normal)
 	b.dynamicSet(flood, "ether_type", floodTime)
 	b.chain(c.name+"$vm", slices.Concat([]string{
-		fmt.Sprintf("$ip saddr @%s_$ip$vm add @meters_$ip$vm { meta l4proto . $ip saddr %s } %s goto %s",
-			c.known, normal, limit(c.rates.known), admit),
+		fmt.Sprintf("$ip saddr @%s_$ip$vm add @meters_$ip$vm { meta l4proto . $ip saddr limit rate %s } %s goto %s",
+			c.known, restrict.PacketLimit(c.rates.normal), limit(c.rates.known), admit),
 		fmt.Sprintf("limit rate over %d/second burst %d packets update @%s { meta protocol }", c.rates.known, c.rates.known/2, flood),
 		fmt.Sprintf("meta protocol != @%s %s goto %s", flood, normal, sample),
 		fmt.Sprintf("meta protocol @%s %s goto %s", flood, limit(c.rates.flooded), sample),

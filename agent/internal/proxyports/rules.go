@@ -42,18 +42,22 @@ func render(p *restrict.Plan[terms]) restrict.Rules {
 			if !slices.Contains(restrict.Directions(m.Terms.Direction), s.direction) {
 				continue
 			}
-			action, counters := restrict.Drop(m.Block), restrict.DropCounters(m.Block)
+			actions, counters := []string{restrict.Drop(m.Block)}, restrict.DropCounters(m.Block)
 			sets[counters.Name] = counters
 			if m.Terms.Rate != (fsm.Rate{}) {
-				var meter table.Set
-				action, meter = restrict.DropAbove(m.Block, m.Terms.Rate, restrict.ByInterface, s.meter)
-				sets[meter.Name] = meter
+				var meters []table.Set
+				actions, meters = restrict.DropAbove(m.Block, m.Terms.Rate, restrict.ByInterface, s.meter)
+				for _, meter := range meters {
+					sets[meter.Name] = meter
+				}
 			}
 			for _, d := range p.Guests[m.VM].Devices {
 				d.Idle = d.Idle || p.Booting
 				matches, matched := s.matches(d, m.Terms.Ports)
 				for _, match := range matches {
-					chain.Rules = append(chain.Rules, match+" "+action)
+					for _, action := range actions {
+						chain.Rules = append(chain.Rules, match+" "+action)
+					}
 				}
 				for _, port := range matched {
 					ports[strconv.Itoa(int(port))] = true

@@ -1,16 +1,17 @@
 package nftrule
 
 import (
-	"math"
 	"slices"
 
 	"github.com/google/nftables/expr"
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/internal/control"
 	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/nft/internal/nftset"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
+	"github.com/palisade/palisade/enforce/nft/syntax"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -26,10 +27,14 @@ const (
 // TreatmentRules returns the rules of a treatment's chain.
 func TreatmentRules(f nfnetlink.Family, t enforce.Terms) [][]expr.Any {
 	discard := append([]expr.Any{&expr.Counter{}}, DropIn(f)...)
+	rules := spareControl(f, t)
 	if t.Kind == fsm.Limit {
-		return [][]expr.Any{append([]expr.Any{limit(t.Rate)}, discard...)}
+		for _, l := range limits(t.Rate) {
+			rules = append(rules, append([]expr.Any{l}, discard...))
+		}
+		return rules
 	}
-	var rules, byPort, unread [][]expr.Any
+	var byPort, unread [][]expr.Any
 	for _, r := range t.Ports {
 		rule := slices.Concat(L4(r.Protocol), inRange(r), discard)
 		if r.First == 0 && r.Last == 0 {
@@ -97,12 +102,35 @@ func inRange(r fsm.PortRange) []expr.Any {
 	}
 }
 
-// limit matches packets over the rate. The kernel always allows a burst of one second for bytes, so packets get the same.
-func limit(r fsm.Rate) *expr.Limit {
+// limits returns tests for packets over the rate. The kernel always allows a burst of one second for bytes, so packets get the same.
+func limits(r fsm.Rate) (tests []*expr.Limit) {
+	bytes := r.Bits / 8
 	if r.Packets > 0 {
 		rate := min(r.Packets, mostPackets)
-		return &expr.Limit{Type: expr.LimitTypePkts, Rate: rate, Over: true, Unit: expr.LimitTimeSecond, Burst: uint32(min(rate, math.MaxUint32))}
+		tests = append(tests, &expr.Limit{Type: expr.LimitTypePkts, Rate: rate, Over: true, Unit: expr.LimitTimeSecond, Burst: uint32(rate)})
+		bytes = enforce.BytesFor(rate)
 	}
-	return &expr.Limit{Type: expr.LimitTypePktBytes, Rate: max(1, min(r.Bits/8, mostBytes)), Over: true,
-		Unit: expr.LimitTimeSecond, Burst: SlackBytes}
+	return append(tests, &expr.Limit{Type: expr.LimitTypePktBytes, Rate: max(1, min(bytes, mostBytes)), Over: true,
+		Unit: expr.LimitTimeSecond, Burst: SlackBytes})
+}
+
+// spareControl returns the rules by which control packets leave the chain of a treatment.
+func spareControl(f nfnetlink.Family, t enforce.Terms) (rules [][]expr.Any) {
+	var matches []string
+	if t.Kind == fsm.Limit && f != ruleset.Inet {
+		matches = append(matches, control.ARP)
+	}
+	if f != ruleset.ARP {
+		for _, class := range control.Classes(t.Direction, t.Ports, 0) {
+			matches = append(matches, class.Matches...)
+		}
+	}
+	for _, match := range matches {
+		rule, err := syntax.Rule(byte(f), match+" "+control.Limit+" return")
+		if err != nil {
+			panic(err) //nolint:forbidigo // the texts are constants, and the tests compile each of them
+		}
+		rules = append(rules, rule)
+	}
+	return rules
 }

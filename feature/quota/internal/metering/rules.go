@@ -165,11 +165,13 @@ func (p *layout) limited(d fsm.Direction) restrict.Set {
 // limitRules returns the rules that drop public packets to closed ports or above the rates, and adds what they need to a table.
 func (p *layout) limitRules(t *table.Table, d fsm.Direction) []string {
 	slowed, chain := p.limited(d), table.Chain{Name: "limits_" + string(d)}
-	var closed []string // these rules come first, so that packets to closed ports use up no rate
+	var spared, closed []string // these rules come first, so that packets to closed ports use up no rate
 	for _, l := range p.limits {
 		if !slices.Contains(restrict.Directions(l.Direction), d) {
 			continue
 		}
+		control, bounds := l.SpareControl(l.Ports, d)
+		t.Sets, spared = append(t.Sets, bounds...), append(spared, control...)
 		if len(l.Ports) > 0 {
 			for _, match := range restrict.MatchPorts(l.Ports) {
 				closed = append(closed, l.Rules(d, match+" "+restrict.Drop(l.Name))...)
@@ -182,7 +184,7 @@ func (p *layout) limitRules(t *table.Table, d fsm.Direction) []string {
 	if len(slowed.Cards) == 0 {
 		return nil
 	}
-	chain.Rules = slices.Concat(closed, chain.Rules)
+	chain.Rules = slices.Concat(spared, closed, chain.Rules)
 	t.Sets, t.Chains = append(t.Sets, slowed.Declare()...), append(t.Chains, chain)
 	return slowed.Rules(d, "jump "+chain.Name)
 }
