@@ -106,13 +106,17 @@ type host struct {
 	links  map[string]links.Link
 }
 
-// guestsOf returns the VMs of a node by their ids.
-func guestsOf(s *State, interfaces []Link) map[string]Guest {
-	h := &host{State: s, shared: SharedTaps(s.Local.NICs.All()), links: map[string]links.Link{}}
-	h.owners = tapOwners(s.Local.NICs.All())
+func hostOf(s *State, interfaces []Link) *host {
+	h := &host{State: s, shared: SharedTaps(s.Local.NICs.All()), owners: tapOwners(s.Local.NICs.All()), links: map[string]links.Link{}}
 	for _, l := range interfaces {
 		h.links[l.Name] = l.Link
 	}
+	return h
+}
+
+// guestsOf returns the VMs of a node by their ids.
+func guestsOf(s *State, interfaces []Link) map[string]Guest {
+	h := hostOf(s, interfaces)
 	guests := make(map[string]Guest, len(s.VMs))
 	for _, vm := range s.VMs {
 		guests[vm.ID] = h.guest(vm)

@@ -15,7 +15,7 @@ func (r *Restriction[T]) plan(c *Change) (*outcome[T], error) {
 	s := r.stateOf(c)
 	if r.current(c) {
 		p.View = c.View
-		changed.Measures, next.kept = r.merge(r.def.Decide(s), c, p.Now)
+		changed.Measures, next.kept = r.merge(r.decide(s), c, p.Now)
 	}
 	p.Measures = changed.Measures
 	p.Links = r.followLinks(p)
@@ -48,6 +48,17 @@ func (r *Restriction[T]) plan(c *Change) (*outcome[T], error) {
 	r.origin, p.Index = ours, r.record.Index
 	next.Kept = describeKept(next.kept, p)
 	return next, nil
+}
+
+func (r *Restriction[T]) decide(s *State) []Measure[T] {
+	if r.def.Precedes {
+		s.Elsewhere = r.ahead.find(s)
+	}
+	measures := r.def.Decide(s)
+	for i, m := range measures {
+		measures[i].Ahead = r.ahead.cards[m.VM]
+	}
+	return measures
 }
 
 func (r *Restriction[T]) stateOf(c *Change) *State {

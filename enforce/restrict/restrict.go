@@ -37,6 +37,9 @@ type Definition[T any] struct {
 	Outdated func(s *State, m *Measure[T]) bool
 	// Away returns the ids of VMs on other nodes whose packets pass this one. They are added to State.VMs.
 	Away func(s *State) []string
+	// Precedes makes every node enforce the blocks that Enforces accepts, so that they are in force before a VM arrives unannounced. See
+	// State.Elsewhere and Measure.Ahead.
+	Precedes bool
 	// Around is called instead of write, which brings the kernel to a plan. It is for features that must read counters before they go. If it
 	// fails although write has succeeded, the node reports the error, and calls it again later.
 	Around func(ctx context.Context, p *Plan[T], write func() error) error
@@ -58,6 +61,8 @@ type State struct {
 	// VMs are those of this node, by id: running, arriving and stopped ones. One that the log does not have yet has only its id. They
 	// are set only for Definition.Decide.
 	VMs []*fsm.VM
+	// Elsewhere has the other VMs that the restriction's blocks name, also gone ones. It is set only with Definition.Precedes.
+	Elsewhere []*fsm.VM
 }
 
 // InForce returns the blocks on a target that are in force on this node.
@@ -89,8 +94,9 @@ type Measure[T any] struct {
 
 	// Decide leaves the other fields empty.
 
-	Index uint64    `json:"index"` // a log index at which the state wanted it
-	Since time.Time `json:"-"`     // when it began; zero if an earlier process may have enforced it
+	Ahead []Card    `json:"ahead,omitempty"` // the cards of its VM, if that is one of State.Elsewhere
+	Index uint64    `json:"index"`           // a log index at which the state wanted it
+	Since time.Time `json:"-"`               // when it began; zero if an earlier process may have enforced it
 }
 
 // OfBlock returns the measure by which a block is enforced for a VM, or for all if vm is "".

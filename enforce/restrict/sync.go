@@ -28,6 +28,7 @@ type Restriction[T any] struct {
 	origin   origin
 	links    []Link   // of the last round; nil without measures
 	away     []string // see Definition.Away
+	ahead    ahead
 	expires  time.Time
 	timer    *time.Timer            // calls Options.Wake at expires
 	families map[table.Family]error // whether the kernel has the families that may be missing
@@ -65,6 +66,9 @@ func (r *Restriction[T]) Open(o Options) {
 
 // Sync brings the kernel to a state, as far as that may be trusted. It takes microseconds if nothing has changed for these tables.
 func (r *Restriction[T]) Sync(ctx context.Context, c Change) error {
+	if r.def.Precedes {
+		r.ahead.follow(&c, r.Enforces)
+	}
 	relinked := r.relinked.Swap(false) && len(r.record.Measures) > 0
 	due := r.dirty.Swap(false) || relinked || r.concerns(&c)
 	c.Events = nil
@@ -113,6 +117,9 @@ func (r *Restriction[T]) concerns(c *Change) bool {
 		case e.Block != nil:
 			return r.Enforces(e.Block)
 		case e.VM != nil:
+			if r.ahead.outdatedBy(c.View, e.VM, r.Enforces) {
+				return true
+			}
 			_, here := c.Local.NICs.Lookup(e.VM.ID)
 			_, protected := c.View.ProtectedVMs()[e.VM.ID] // its addresses pass gates
 			return here || protected || e.VM.Node == c.Local.Node || slices.Contains(r.away, e.VM.ID) || touchesGuest(c.View, e.VM, plan.Guests)
@@ -125,18 +132,21 @@ func (r *Restriction[T]) concerns(c *Change) bool {
 	})
 }
 
-// outdated asks Definition.Outdated about all measures.
+// outdated reports whether a change of any VM or node has outdated a measure.
 func (r *Restriction[T]) outdated(c *Change) bool {
-	if r.def.Outdated == nil || !slices.ContainsFunc(c.Events, func(e *fsm.Event) bool { return e.VM != nil || e.Node != nil }) {
+	if !slices.ContainsFunc(c.Events, func(e *fsm.Event) bool { return e.VM != nil || e.Node != nil }) {
 		return false
 	}
 	s := &State{View: c.View, Local: &c.Local}
+	if r.def.Outdated == nil {
+		return r.ahead.cardsChanged(s)
+	}
 	for i := range r.record.Measures {
 		if r.def.Outdated(s, &r.record.Measures[i]) {
 			return true
 		}
 	}
-	return false
+	return r.ahead.cardsChanged(s)
 }
 
 // touchesGuest reports whether a VM is one of the guests, or has the MAC address of one.

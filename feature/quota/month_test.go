@@ -186,6 +186,7 @@ func TestAPortIsClosedOnlyForPublicTraffic(t *testing.T) {
 	const sent = 20
 	b := newBed(t)
 	b.Blocked.Echoes(t, 80)
+	b.nodes["n2"].Meter = nil // it shares the kernel of n1, and would drop the packets first
 	b.private("10.7.0.0/24", "fd07::/64")
 	b.run("web", "n1", "ann", bridged())
 	ports := []fsm.PortRange{{Protocol: 17, First: testnet.Port, Last: testnet.Port}}

@@ -2,9 +2,12 @@ package metering
 
 import (
 	"net/netip"
+	"slices"
 	"testing"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
 // newPublicBed has one node, for which all addresses of the test network are public.
@@ -36,4 +39,63 @@ func TestBlocksOfPublicTrafficSpareControlPacketsAndBoundMergedOnes(t *testing.T
 	b.CheckNeighbours(t, "limited")
 	b.CheckTooBig(t, "limited", b.Blocked)
 	b.Host.NS.ReloadRuleset()
+}
+
+// The guests run on n1, but the state and n1's hypervisor know them only on n2, as when they have just arrived unannounced.
+func TestABlockOfPublicTrafficPrecedesItsVM(t *testing.T) {
+	b := newPublicBed(t)
+	b.reconcile()
+	apply := func(op fsm.Op) fsm.Result { // the node gets only the events, as in an agent
+		res := b.fleet.Apply(op)
+		change := featuretest.Current(b.fleet.View(), nil)
+		change.Reset, change.Events = false, []*fsm.Event{{VM: res.VM, Block: res.Block}}
+		featuretest.Sync(t, b.nodes["n1"].Tables, change)
+		return res
+	}
+	epoch := uint64(0)
+	observe := func(id string, nic fsm.NIC) {
+		epoch++
+		apply(fsm.ObserveVM{ID: id, NICs: []fsm.NIC{nic}, Node: "n2", Phase: fsm.PhaseRunning, Epoch: epoch})
+	}
+	closedFor := func(what string, guests ...*testnet.Endpoint) {
+		t.Helper()
+		var flows []*testnet.Flow
+		for _, guest := range []*testnet.Endpoint{b.Blocked, b.Routed, b.Innocent} {
+			flows = append(flows, b.Flow(guest, b.Outside, false), b.Flow(b.Outside, guest, false))
+		}
+		for _, f := range flows {
+			f.Send(20)
+		}
+		flows[4].Arrived(t, 20)
+		flows[5].Arrived(t, 20)
+		for _, f := range flows[:4] {
+			if !slices.Contains(guests, f.From) && !slices.Contains(guests, f.To) {
+				f.Arrived(t, 20)
+			} else if f.Lost() != 20 {
+				t.Errorf("%s: %d packets of %v have passed", what, 20-f.Lost(), f)
+			}
+		}
+	}
+	port := fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 17, First: testnet.Port, Last: testnet.Port}}, PublicOnly: true}
+	nic := bridged()
+	nic.Tap = "vnet2" // its name on n2 is that of the innocent guest here
+	observe("web", nic)
+	observe("db", fsm.NIC{MAC: fsm.MAC{0x52, 0x54, 0, 0, 0, 4}, Tap: "vnet7", Network: fsm.NetworkRouted, Addresses: []netip.Addr{b.Routed.V4}})
+	closedFor("no block")
+	block := apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Terms: port}).Block
+	closedFor("a block on the VM", b.Blocked)
+	apply(fsm.AddBlock{Target: fsm.Target{Account: "bob"}, Terms: port})
+	apply(fsm.DeclareVM{ID: "db", Owner: "bob"})
+	closedFor("a VM has joined a blocked account", b.Blocked, b.Routed)
+	b.Host.NS.ReloadRuleset()
+	b.start("n1")
+	apply(fsm.DeclareVM{ID: "db", Owner: "carol"})
+	closedFor("it has left the account", b.Blocked)
+	observe("twin", nic)
+	closedFor("another VM has the same MAC address")
+	nic.MAC[5] = 99
+	observe("twin", nic)
+	closedFor("no longer", b.Blocked)
+	apply(fsm.LiftBlock{ID: block.ID})
+	closedFor("lifted")
 }

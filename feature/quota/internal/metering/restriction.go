@@ -30,18 +30,18 @@ type (
 func (m *Meter) newRestriction() *restrict.Restriction[ruleTerms] {
 	return restrict.New(restrict.Definition[ruleTerms]{
 		Names:  restrict.Names{Table: "traffic", Label: "traffic", Title: "counters of public traffic"},
-		Decide: decide, Render: render, Reads: m.reads, Around: m.around, Count: m.Count,
+		Decide: decide, Render: render, Reads: m.reads, Around: m.around, Count: m.Count, Precedes: true,
 		Enforces: func(b *fsm.Block) bool { return b.PublicOnly && !b.Target.AllVMs },
 	})
 }
 
-// decide returns whether traffic is counted, and the limits of this node's VMs.
+// decide returns whether traffic is counted, and the limits of all VMs of the fleet.
 func decide(s *restrict.State) (measures []measure) {
 	networks := s.View.Networks()
 	if usage.Wanted(s.View) {
 		measures = append(measures, measure{Terms: ruleTerms{Networks: networks}})
 	}
-	for _, vm := range s.VMs {
+	for _, vm := range slices.Concat(s.VMs, s.Elsewhere) {
 		if _, protected := s.View.ProtectedVMs()[vm.ID]; protected {
 			continue
 		}
@@ -58,7 +58,11 @@ func decide(s *restrict.State) (measures []measure) {
 // Discarded implements feature.Parts, so that an incident lasts while a block of public traffic keeps the attack from the VM. A block has
 // one counter, so it is left out if other VMs on this node share it.
 func (m *Meter) Discarded(ctx context.Context, vm string) (all []feature.Discarded, err error) {
-	measures := m.Tables.Plan().Measures
+	p := m.Tables.Plan()
+	measures := slices.DeleteFunc(slices.Clone(p.Measures), func(of measure) bool {
+		_, ofThisNode := p.Guests[of.VM]
+		return !ofThisNode
+	})
 	for _, own := range measures {
 		if own.VM != vm || slices.ContainsFunc(measures, func(other measure) bool { return other.Block == own.Block && other.VM != vm }) {
 			continue

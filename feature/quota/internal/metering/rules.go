@@ -1,6 +1,7 @@
 package metering
 
 import (
+	"crypto/sha256"
 	"fmt"
 	"maps"
 	"slices"
@@ -35,7 +36,7 @@ type layout struct {
 }
 
 // limit is a block that slows public traffic or closes ports for it. The set has the block's id as its name, and the cards of
-// its VMs on this node.
+// its VMs on this node; but see aheadName.
 type limit struct {
 	ruleTerms
 	restrict.Set
@@ -49,8 +50,12 @@ func render(p *plan) restrict.Rules {
 	}
 	limits := map[string]limit{}
 	for _, m := range p.Measures {
-		if cards := p.CardsOrMACs(m.VM); len(cards) > 0 {
-			limits[m.Block] = limit{m.Terms, restrict.Set{Name: m.Block, Cards: append(limits[m.Block].Cards, cards...)}}
+		name, cards := m.Block, p.CardsOrMACs(m.VM)
+		if len(cards) == 0 {
+			name, cards = aheadName(&m), m.Ahead
+		}
+		if len(cards) > 0 {
+			limits[name] = limit{m.Terms, restrict.Set{Name: name, Cards: append(limits[name].Cards, cards...)}}
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(limits)) {
@@ -58,6 +63,12 @@ func render(p *plan) restrict.Rules {
 	}
 	l.skipRouting = len(l.limits) == 0 && allOnBridges(l.counted, p.Links)
 	return restrict.Rules{Tables: l.tables()}
+}
+
+// aheadName names the set for the VMs on other nodes whose blocks have the same effect. Each card has its own meter anyway, and so a
+// thousand exceeded quotas need no more rules than one.
+func aheadName(m *measure) string {
+	return fmt.Sprintf("ahead_%x", sha256.Sum256([]byte(m.Effect)))[:22]
 }
 
 // allOnBridges reports whether each NIC is a port of a Linux bridge now, whatever its hypervisor says.

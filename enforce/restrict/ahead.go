@@ -1,0 +1,101 @@
+package restrict
+
+import (
+	"maps"
+	"slices"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// ahead follows the blocks of a restriction with Definition.Precedes, so that a round need not read all blocks of the fleet.
+type ahead struct {
+	targets map[string]fsm.Target // of the open blocks that the restriction enforces, by block; nil until the state was read
+	cards   map[string][]Card     // of the VMs in State.Elsewhere, as of the last round
+}
+
+// follow updates the targets. It must be called with every change.
+func (a *ahead) follow(c *Change, enforces func(*fsm.Block) bool) {
+	note := func(b *fsm.Block) {
+		if b.State.Over() {
+			delete(a.targets, b.ID)
+		} else if enforces(b) {
+			a.targets[b.ID] = b.Target
+		}
+	}
+	if c.Reset || a.targets == nil {
+		a.targets = map[string]fsm.Target{}
+		for b := range c.View.Blocks("") {
+			note(b)
+		}
+		return
+	}
+	for _, e := range c.Events {
+		if e.Block != nil {
+			note(e.Block)
+		}
+	}
+}
+
+// find returns the targeted VMs that are not among s.VMs, in the order of their ids, and notes their cards.
+func (a *ahead) find(s *State) (elsewhere []*fsm.VM) {
+	vms := map[string]*fsm.VM{}
+	for _, t := range a.targets {
+		if t.Account != "" {
+			for vm := range s.View.VMsOf(t.Account) {
+				vms[vm.ID] = vm
+			}
+		} else if vm, known := s.View.VM(t.VM); known {
+			vms[vm.ID] = vm
+		}
+	}
+	for _, vm := range s.VMs {
+		delete(vms, vm.ID)
+	}
+	h := hostOf(s, nil)
+	a.cards = make(map[string][]Card, len(vms))
+	for _, id := range slices.Sorted(maps.Keys(vms)) {
+		elsewhere, a.cards[id] = append(elsewhere, vms[id]), h.cardsAhead(vms[id])
+	}
+	return elsewhere
+}
+
+// outdatedBy reports whether a change of a VM can add it to State.Elsewhere, remove it, or change the cards of one that is there.
+func (a *ahead) outdatedBy(view *fsm.View, changed *fsm.VM, enforces func(*fsm.Block) bool) bool {
+	if len(a.targets) == 0 {
+		return false
+	}
+	if _, found := a.cards[changed.ID]; found {
+		return true
+	}
+	for _, t := range []fsm.Target{{VM: changed.ID}, {Account: changed.Owner}} {
+		if slices.ContainsFunc(slices.Collect(view.OpenOn(t)), enforces) {
+			return true
+		}
+	}
+	return false
+}
+
+// cardsChanged reports whether another VM or a node has taken or released an address by which a VM elsewhere is recognized.
+func (a *ahead) cardsChanged(s *State) bool {
+	if len(a.cards) == 0 {
+		return false
+	}
+	h := hostOf(s, nil)
+	for id, cards := range a.cards {
+		if vm, known := s.View.VM(id); !known || !slices.Equal(cards, h.cardsAhead(vm)) {
+			return true
+		}
+	}
+	return false
+}
+
+// cardsAhead returns the cards by which this node would recognize a VM of another node before the hypervisor has reported it.
+func (h *host) cardsAhead(vm *fsm.VM) (cards []Card) {
+	for _, n := range vm.NICs {
+		if !fsm.FixedTap(n.Tap) && n.Tap != Venet { // the name means something only on the VM's node
+			n.Tap = ""
+		}
+		cards = append(cards, h.cardsAtBoot(vm, n)...)
+	}
+	return cards
+}
