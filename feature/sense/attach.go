@@ -36,6 +36,7 @@ func (m *meter) count(want map[string]detect.Spot, links map[string]netlink.Link
 		if known && (last.err == nil || time.Since(last.tried) < listAgain) {
 			continue
 		}
+		m.dropUplink(index)
 		err := m.counter.Attach(index, kind)
 		m.attached[index] = attachment{kind: kind, err: err, tried: time.Now()}
 		if errors.Is(err, count.ErrNoTCX) {

@@ -74,6 +74,16 @@ func (m *meter) findUplinks(guests map[string]detect.Spot) error {
 	return nil
 }
 
+// dropUplink stops counting an interface as an uplink. A node without cards takes a guest's veth for one until the guest is reported.
+func (m *meter) dropUplink(index int) {
+	for name, uplink := range m.uplinks {
+		if uplink == index {
+			_ = m.counter.Detach(index) // it fails if the programs could not be attached
+			delete(m.uplinks, name)
+		}
+	}
+}
+
 // routed returns the interfaces to which the default routes lead, by ifindex. It asks the kernel for the route to addresses that only a
 // default route covers, because a router can have a million routes to list.
 func routed() (indexes []int) {

@@ -1,6 +1,8 @@
 package sense
 
 import (
+	"log/slog"
+	"maps"
 	"net"
 	"slices"
 	"strings"
@@ -11,6 +13,9 @@ import (
 
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/testnet"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 // links builds a list of interfaces. The index of an interface is its position in the list, beginning with 1.
@@ -134,4 +139,47 @@ func TestAFullUplinkIsAProblem(t *testing.T) {
 	if got := pass(1, 0); got != "" || u.Now()[0].In.Bytes != 0.75*1e9/8 {
 		t.Errorf("after its counters began at zero: %s, %+v", got, u.Now())
 	}
+}
+
+// A node without cards takes a veth on the guests' bridge for an uplink until the veth's guest is reported.
+func TestAGuestThatWasTakenForAnUplinkIsCounted(t *testing.T) {
+	if !ownNetwork(t) {
+		return
+	}
+	guest := testnet.NewNamespace(t)
+	run(t, "ip", "link", "add", "br0", "up", "type", "bridge")
+	run(t, "ip", "addr", "add", "10.0.0.1/24", "dev", "br0")
+	for _, n := range []string{"0", "1"} {
+		run(t, "ip", "link", "add", "tap"+n, "up", "master", "br0", "type", "veth", "peer", "name", "eth"+n, "netns", guest.Path())
+	}
+	guest.RunInput("addr add 10.0.0.2/24 dev eth1\nlink set eth1 up\n", "ip", "-batch", "-")
+	m := newMeter(slog.New(slog.DiscardHandler), fsm.NewStore().View, byEBPF)
+	defer m.Close()
+	now, vms := time.Now(), map[string][]fsm.NIC{"old": {{Tap: "tap0"}}}
+	step := func() (*layout, *readings, int) {
+		t.Helper()
+		l := layoutOf(maps.All(vms))
+		r, err := m.Read(l)
+		if err != nil {
+			t.Fatal(err)
+		}
+		now = now.Add(uplinksEvery)
+		uplinks, err := m.Uplinks(now, l.spots)
+		if err != nil {
+			t.Fatal(err)
+		}
+		return l, r, len(uplinks)
+	}
+	if _, _, uplinks := step(); uplinks != 1 {
+		t.Fatalf("%d uplinks before the second guest is reported", uplinks)
+	}
+	vms["new"] = []fsm.NIC{{Tap: "tap1"}}
+	step()
+	_, before, _ := step()
+	wait.Until(t, "the guest's connections are counted", func() bool {
+		_, _ = guest.Try("", "bash", "-c", "exec 3<>/dev/tcp/10.0.0.1/25")
+		l, after, uplinks := step()
+		passed, _, _ := between(l.of["new"], after, before)
+		return uplinks == 0 && passed.Whole && passed.Out.Packets > 0
+	})
 }
