@@ -31,9 +31,9 @@ func TestOnlyOutsideAddressesCanBeBanned(t *testing.T) {
 	for code, targets := range map[wire.Code][]string{
 		wire.CodeGuardConflict: {
 			"203.0.113.7", "::ffff:203.0.113.7", "203.0.113.0/28", "203.0.113.66", "2001:db8:1::8", "2001:db8:1::/48",
-			"198.51.100.53", "198.51.100.200", "198.51.100.9", "10.1.2.3", "fd00::1", "127.0.0.1",
+			"198.51.100.53", "198.51.100.200", "198.51.100.9", "10.1.2.3", "fd00::1", "127.0.0.1", "64:ff9b::203.0.113.7", "64:ff9b::10.0.0.0/120",
 		},
-		wire.CodeTooWide: {"198.18.0.0/23", "2001:db8:2::/47"},
+		wire.CodeTooWide: {"198.18.0.0/23", "2001:db8:2::/47", "64:ff9b::/64", "64:ff9b::/96", "64:ff9b::198.18.0.0/119", "64:ff9b:1::/64"},
 		wire.CodeInvalid: {
 			"web", "vm-2", "198.51.100.1?dry_run=true",
 		},
@@ -47,6 +47,12 @@ func TestOnlyOutsideAddressesCanBeBanned(t *testing.T) {
 	}
 	if n := f.View().CountBlocks(); n != 0 {
 		t.Errorf("%d blocks were made", n)
+	}
+	for _, client := range []string{"64:ff9b::198.18.0.0/120", "64:ff9b:1::198.18.0.1"} {
+		decode[blocks.BanResult](t, s.do(t, banRequest(token, client)), 200)
+	}
+	if bans.Inside(f.View(), mustPrefix(t, "64:ff9b::/64")) == "" {
+		t.Error("a feed may block all clients of NAT64")
 	}
 	for _, op := range []fsm.Op{fsm.AddBlock{}, fsm.LiftBlock{}, fsm.PatchBlock{}, fsm.PutObject{}} {
 		if api.Permit(&api.Caller{Scope: fsm.ScopeBlocker}, op, nil) == nil {

@@ -136,6 +136,9 @@ func (s *Resource) checkBan(ctx context.Context, r *banRequest, add fsm.AddBlock
 	if r.prefix.Bits() < widestBan4 || r.prefix.Addr().Is6() && r.prefix.Bits() < widestBan6 {
 		return refuse(fsm.CodeTooWide, "is too wide for a ban: at most a /24, or a /48 of IPv6, is allowed")
 	}
+	if v4, translated := bans.BehindNAT64(r.prefix); translated && v4.Bits() < widestBan4 {
+		return refuse(fsm.CodeTooWide, "is too wide for a ban: behind NAT64, it stands for more than a /24 of IPv4; ban a single address")
+	}
 	if why := bans.Inside(r.view, r.prefix); why != "" {
 		return refuse(fsm.CodeGuardConflict, why+"; only outside addresses can be banned")
 	}

@@ -20,6 +20,11 @@ func Inside(v *fsm.View, p netip.Prefix) string {
 	if _, protected := v.Protecting(p); protected {
 		return "has an address of a node, or another protected address"
 	}
+	if v4, translated := BehindNAT64(p); translated && !v4.IsValid() {
+		return "has all of IPv4 for clients of NAT64"
+	} else if translated {
+		return Inside(v, v4)
+	}
 	const subnetBits = 64
 	around := p
 	if p.Bits() > subnetBits { // a guest picks further IPv6 addresses in its subnet, which the hypervisor does not know
@@ -35,4 +40,15 @@ func Inside(v *fsm.View, p netip.Prefix) string {
 		return "overlaps one of the hoster's own networks"
 	}
 	return ""
+}
+
+// BehindNAT64 reports whether a prefix overlaps those of NAT64 (RFC 6052, RFC 8215), and returns the IPv4 addresses that it stands for.
+// They are not valid if the prefix may stand for all of IPv4.
+func BehindNAT64(p netip.Prefix) (v4 netip.Prefix, translated bool) {
+	wellKnown, local := netip.MustParsePrefix("64:ff9b::/96"), netip.MustParsePrefix("64:ff9b:1::/48")
+	if p.Overlaps(wellKnown) && p.Bits() > wellKnown.Bits() {
+		return netip.PrefixFrom(netip.AddrFrom4([4]byte(p.Addr().AsSlice()[12:])), p.Bits()-wellKnown.Bits()), true
+	}
+	// Each network chooses where the IPv4 address is in a local prefix, so only a single address is known to be a single client.
+	return netip.Prefix{}, p.Overlaps(wellKnown) || p.Overlaps(local) && !p.IsSingleIP()
 }
