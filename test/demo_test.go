@@ -94,9 +94,14 @@ func TestTheDemoWithoutRoot(t *testing.T) {
 	const ping = "demo exec outside -- ping -c 1 10.90.1.1 -w "
 	u.run("block add guest1 --reason abuse --wait")
 	u.run("demo migrate guest1 node-2")
+	u.run("demo stop node-2")
 	if out, _ := u.try(ping + "1"); !strings.Contains(out, " 0 received") {
 		t.Errorf("the blocked VM answers:\n%s", out)
 	}
+	if out, err := u.try("demo stop node-2"); err == nil || !strings.Contains(out, "does not run") {
+		t.Errorf("a second stop: %v\n%s", err, out)
+	}
+	u.run("demo start node-2")
 	u.run("unblock guest1 --reason abuse --wait")
 	wait.Succeeds(t, "the VM answers again", func() error { _, err := u.try(ping + "2"); return err })
 

@@ -79,9 +79,20 @@ func (f *Fleet) AwaitReady(ctx context.Context) error {
 	return nil
 }
 
-func (f *Fleet) awaitAgent(ctx context.Context, n Node) error {
+// AwaitAnswer waits until the agent of a node answers, with or without a quorum.
+func (f *Fleet) AwaitAnswer(ctx context.Context, node string) error {
+	n, err := f.Node(node)
+	if err != nil {
+		return err
+	}
+	return f.awaitRoute(ctx, n, "/healthz")
+}
+
+func (f *Fleet) awaitAgent(ctx context.Context, n Node) error { return f.awaitRoute(ctx, n, "/readyz") }
+
+func (f *Fleet) awaitRoute(ctx context.Context, n Node, path string) error {
 	return Until(ctx, readyLimit, 20*time.Millisecond, func() error {
-		err := f.Call(ctx, n.Name, http.MethodGet, "/readyz", nil, nil)
+		err := f.Call(ctx, n.Name, http.MethodGet, path, nil, nil)
 		if err != nil && !n.Agent.Alive() {
 			return permanent{errors.New("it has ended")}
 		}

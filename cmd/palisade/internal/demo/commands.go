@@ -18,6 +18,8 @@ type Commands struct {
 	Up        demoUpCmd        `cmd:"" help:"Build the fleet, and show that it blocks a VM. Without root, it runs in a user namespace."`
 	Status    demoStatusCmd    `cmd:"" help:"Show nodes and VMs."`
 	Migrate   demoMigrateCmd   `cmd:"" help:"Migrate a running VM to another node."`
+	Stop      demoStopCmd      `cmd:"" help:"Stop the agent of a node. Its kernel goes on enforcing all blocks."`
+	Start     demoStartCmd     `cmd:"" help:"Start the agent of a node again."`
 	Misbehave demoMisbehaveCmd `cmd:"" help:"Make a VM send mail or scan ports, as a hacked VM does, to see the incident."`
 	Attack    demoAttackCmd    `cmd:"" help:"Send a small flood to a VM from outside, and lower its threshold flood_in, to see the response."`
 	Panel     demoPanelCmd     `cmd:"" help:"Suspend, unsuspend or reinstall a VM, as the panel of a hoster does."`
