@@ -22,8 +22,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/api"
-	"github.com/palisade/palisade/internal/inventory/incus"
-	"github.com/palisade/palisade/internal/inventory/proxmox"
+	"github.com/palisade/palisade/internal/inventory"
 	"github.com/palisade/palisade/internal/node/nodereport"
 	"github.com/palisade/palisade/internal/state/dependency"
 	"github.com/palisade/palisade/internal/state/fleetconfig"
@@ -173,8 +172,8 @@ func (w *wiring) newTrail() *trail.Keeper {
 func (w *wiring) newObserver(h *host, features *featureParts) (*guests.Observer, error) {
 	m, log := w.member, w.log.With("room", "inventory")
 	config := w.cfg.Inventory
-	config.Incus.Registry = incus.Registry{Node: w.cfg.Node.ID, Store: m.store, CaughtUp: m.caughtUp}
-	config.Proxmox.Registry = proxmox.Registry(config.Incus.Registry)
+	registry := inventory.Registry{Node: w.cfg.Node.ID, Store: m.store, CaughtUp: m.caughtUp}
+	config.Incus.Registry, config.Proxmox.Registry = registry, registry
 	driver, err := config.newDriver(log, h.links.Hints)
 	if err != nil {
 		return nil, err

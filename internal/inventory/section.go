@@ -1,6 +1,10 @@
 package inventory
 
-import "log/slog"
+import (
+	"log/slog"
+
+	"github.com/palisade/palisade/fsm"
+)
 
 // Section is the section [inventory.NAME] of the config file, in which a driver has its options: a pointer to a struct with toml tags.
 type Section interface {
@@ -25,4 +29,21 @@ func (n Node) Hints() <-chan struct{} {
 		return nil
 	}
 	return n.NewHints()
+}
+
+// Registry tells a driver which ids the fleet already uses. Its zero value has no VMs.
+type Registry struct {
+	Node     string // the id of this node
+	Store    *fsm.Store
+	CaughtUp <-chan struct{} // closed once Store was as new as the leader's
+}
+
+// Current reports whether the store has caught up with the leader.
+func (r Registry) Current() bool {
+	select {
+	case <-r.CaughtUp:
+		return true
+	default:
+		return r.CaughtUp == nil
+	}
 }

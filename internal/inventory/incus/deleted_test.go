@@ -3,6 +3,8 @@ package incus
 import (
 	"slices"
 	"testing"
+
+	"github.com/palisade/palisade/internal/inventory"
 )
 
 func TestWhichInstancesCountAsDeleted(t *testing.T) {
@@ -18,7 +20,7 @@ func TestWhichInstancesCountAsDeleted(t *testing.T) {
 		"moved to an unreachable member": {next: "a web Error", remote: true},
 		"missing on a standalone server": {standalone: true},
 	} {
-		d, known := &driver{}, Registry{}.vms()
+		d, known := &driver{}, vmsIn(inventory.Registry{})
 		known.clustered = !test.standalone
 		d.update([]instance{container("a web Running t1")}, known, true)
 		var next []instance

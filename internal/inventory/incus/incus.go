@@ -18,15 +18,8 @@ import (
 
 // Config is the section [inventory.incus] of the config file.
 type Config struct {
-	Socket   string   `toml:"socket"` // of the relay, or of the daemon itself
-	Registry Registry `toml:"-"`      // set by the agent
-}
-
-// Registry tells the driver which ids the fleet already uses. Its zero value has no VMs.
-type Registry struct {
-	Node     string // the id of this node
-	Store    *fsm.Store
-	CaughtUp <-chan struct{} // closed once Store was as new as the leader's
+	Socket   string             `toml:"socket"` // of the relay, or of the daemon itself
+	Registry inventory.Registry `toml:"-"`      // set by the agent
 }
 
 // Open implements inventory.Section.
@@ -51,7 +44,7 @@ const (
 type driver struct {
 	*poll.Driver
 	socket   string
-	registry Registry
+	registry inventory.Registry
 	previous []instance           // of the last look, with their ids
 	arrivals map[string]time.Time // by copyID: when an instance was first seen that may be migrating to this node
 	waiting  atomic.Bool          // the last look left out an instance whose id is not certain
@@ -113,7 +106,7 @@ func (d *driver) look(ctx context.Context, list func(poll.Listing) error) error 
 		return err
 	}
 	inspect(*all, dataDir(d.socket), "/proc")
-	current, known := d.registry.current(), d.registry.vms()
+	current, known := d.registry.Current(), vmsIn(d.registry)
 	known.clustered = s.Environment.Clustered
 	for i, in := range *all {
 		(*all)[i].remote = s.isOtherMember(in.Location)
@@ -163,16 +156,7 @@ func (d *driver) update(all []instance, known knownVMs, current bool) poll.Listi
 
 func (d *driver) reservations() reservations { return *cmp.Or(d.reserved.Load(), new(reservations)) }
 
-func (r Registry) current() bool {
-	select {
-	case <-r.CaughtUp:
-		return true
-	default:
-		return r.CaughtUp == nil
-	}
-}
-
-func (r Registry) vms() knownVMs {
+func vmsIn(r inventory.Registry) knownVMs {
 	if r.Store == nil {
 		return knownVMs{all: slices.Values([]*fsm.VM(nil)), byID: func(string) *fsm.VM { return nil }}
 	}

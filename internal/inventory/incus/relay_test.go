@@ -11,6 +11,7 @@ import (
 
 	"github.com/coder/websocket"
 
+	"github.com/palisade/palisade/internal/inventory"
 	"github.com/palisade/palisade/internal/inventory/poll"
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
@@ -116,7 +117,7 @@ func TestOtherMembersEvents(t *testing.T) {
 
 func TestCatchingUpIsAHint(t *testing.T) {
 	caughtUp, hints := make(chan struct{}), make(chan bool, 100)
-	d := driver{socket: serve(t, relayToMember(t, "[]")), registry: Registry{CaughtUp: caughtUp}}
+	d := driver{socket: serve(t, relayToMember(t, "[]")), registry: inventory.Registry{CaughtUp: caughtUp}}
 	d.waiting.Store(true)
 	close(caughtUp)
 	go func() { _ = d.follow(t.Context(), func() { hints <- true }) }()

@@ -37,8 +37,8 @@ type Config struct {
 	TokenFile string `toml:"token_file"`
 	// OwnerPool selects the pools that name the owner of their guests. It ends in a star, which stands for the account: "*" or "clients/*".
 	// A pool outranks a tag. By default, no pool names an owner.
-	OwnerPool string   `toml:"owner_pool"`
-	Registry  Registry `toml:"-"` // set by the agent
+	OwnerPool string             `toml:"owner_pool"`
+	Registry  inventory.Registry `toml:"-"` // set by the agent; it shows which VMs were destroyed while the agent was down
 }
 
 var (

@@ -10,18 +10,10 @@ import (
 	"sync/atomic"
 	"time"
 
-	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/inventory"
 	"github.com/palisade/palisade/internal/inventory/poll"
 	"github.com/palisade/palisade/internal/util/loop"
 )
-
-// Registry tells the driver which VMs the fleet has on this node, so that it finds those that were destroyed while the agent was down. Its
-// zero value has no VMs.
-type Registry struct {
-	Node     string // the id of this node
-	Store    *fsm.Store
-	CaughtUp <-chan struct{} // closed once Store was as new as the leader's
-}
 
 // resyncTime is how long pmxcfs gets to fetch the changes that it has missed, after the node has regained its quorum.
 const resyncTime = 3 * time.Second
@@ -29,7 +21,7 @@ const resyncTime = 3 * time.Second
 // watcher compares each look with the previous one, to find deletions and rollbacks.
 type watcher struct {
 	files    node
-	registry Registry
+	registry inventory.Registry
 	vlans    atomic.Pointer[map[string][]uint16]
 
 	// Owned by the goroutine that looks.

@@ -81,7 +81,7 @@ func TestWhichGuestsCountAsDeleted(t *testing.T) {
 
 func TestAGuestIsDestroyedWhileTheAgentIsDown(t *testing.T) {
 	w, caughtUp := watching(t), make(chan struct{})
-	w.registry = Registry{Node: "n1", Store: fsm.NewStore(), CaughtUp: caughtUp}
+	w.registry = inventory.Registry{Node: "n1", Store: fsm.NewStore(), CaughtUp: caughtUp}
 	w.next(t)
 	var batch fsm.Batch
 	for _, id := range []string{"pve-100", "pve-103", "pve-500", "pve-other-501", "502"} { // 103 is on the other node
