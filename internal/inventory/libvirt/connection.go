@@ -5,7 +5,9 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -47,6 +49,13 @@ type connection struct {
 func dial(ctx context.Context, o Options) (*connection, error) {
 	dialer := net.Dialer{Timeout: o.Timeout}
 	raw, err := dialer.DialContext(ctx, "unix", o.Socket)
+	if folder, name := filepath.Split(o.Socket); err != nil && strings.HasPrefix(name, "libvirt-sock") {
+		// If libvirt runs as several daemons, only the optional virtproxyd offers the sockets of libvirtd.
+		var modularErr error
+		if raw, modularErr = dialer.DialContext(ctx, "unix", folder+"virtqemud"+strings.TrimPrefix(name, "libvirt")); modularErr == nil {
+			err = nil
+		}
+	}
 	if err != nil {
 		return nil, err
 	}

@@ -16,7 +16,7 @@ import (
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
-// DefaultSocket is where libvirtd listens. If libvirt runs as several daemons, virtproxyd listens there instead.
+// DefaultSocket is where libvirtd listens. If nothing listens there, the driver uses the socket of virtqemud beside it.
 const DefaultSocket = "/run/libvirt/libvirt-sock"
 
 // Config is the section [inventory.libvirt] of the config file.
