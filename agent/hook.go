@@ -6,12 +6,13 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/agent/guests"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/inventory/libvirt"
 )
 
 // libvirtHook returns the function that answers libvirt's hook; nil if this node does not use libvirt as an inventory.
-func (a *Agent) libvirtHook(o *guests.Observer) func(context.Context, wire.LibvirtHook) wire.LibvirtAnswer {
+func (a *Agent) libvirtHook(o *guests.Observer, store *fsm.Store) func(context.Context, wire.LibvirtHook) wire.LibvirtAnswer {
 	names, _ := a.cfg.Inventory.drivers() // they were validated
 	if !slices.Contains(names, "libvirt") {
 		return nil
@@ -20,6 +21,7 @@ func (a *Agent) libvirtHook(o *guests.Observer) func(context.Context, wire.Libvi
 	conf := a.cfg.Inventory.Libvirt
 	return func(ctx context.Context, call wire.LibvirtHook) wire.LibvirtAnswer {
 		vm, err := libvirt.Announced(call.XML)
+		vm.ID, _ = libvirt.IDIn(store.View(), vm)
 		switch {
 		case call.Operation == "prepare" && err == nil:
 			if err := o.Starts(ctx, vm); err != nil && ctx.Err() == nil {

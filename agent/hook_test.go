@@ -56,7 +56,7 @@ func TestWhomTheHookLetsIn(t *testing.T) {
 			a := &Agent{log: log}
 			a.cfg.Inventory.Driver = "libvirt"
 			a.cfg.Inventory.Libvirt.HookStrict, a.cfg.Inventory.Libvirt.HookTimeout.Duration = c.strict, time.Minute
-			got := a.libvirtHook(o)(t.Context(), wire.LibvirtHook{Guest: "web", Operation: "migrate", XML: domain})
+			got := a.libvirtHook(o, store)(t.Context(), wire.LibvirtHook{Guest: "web", Operation: "migrate", XML: domain})
 			if c.feature == nil {
 				got.Reason = ""
 			}

@@ -109,7 +109,7 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 	w.plan.add(stageAPI, "optional parts", w.optional.run)
 	m := w.member
 	api, err := httpapi.New(api.Options{
-		Backend: backend{m.store, m.cluster, m.sightings}, Audit: audit, DebugBundle: bundle.Write, LibvirtHook: a.libvirtHook(observer),
+		Backend: backend{m.store, m.cluster, m.sightings}, Audit: audit, DebugBundle: bundle.Write, LibvirtHook: a.libvirtHook(observer, m.store),
 		Backups:  features.backups,
 		HandOver: features.files.HandOver,
 		Routes:   features.routes, Callers: callers, NeededBy: features.neededBy, VMDetails: features.details,
@@ -173,7 +173,7 @@ func (w *wiring) newObserver(h *host, features *featureParts) (*guests.Observer,
 	m, log := w.member, w.log.With("room", "inventory")
 	config := w.cfg.Inventory
 	registry := inventory.Registry{Node: w.cfg.Node.ID, Store: m.store, CaughtUp: m.caughtUp}
-	config.Incus.Registry, config.Proxmox.Registry = registry, registry
+	config.Incus.Registry, config.Proxmox.Registry, config.Libvirt.Registry = registry, registry, registry
 	driver, err := config.newDriver(log, h.links.Hints)
 	if err != nil {
 		return nil, err

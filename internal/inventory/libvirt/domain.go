@@ -74,7 +74,7 @@ func read(text string, p fsm.Phase, pci string) (inventory.VM, []string, error) 
 	if err := doc.Unmarshal(text); err != nil {
 		return inventory.VM{}, nil, fmt.Errorf("domain XML: %w", err)
 	}
-	vm := inventory.VM{ID: strings.ToLower(doc.UUID), Name: doc.Name, Kind: "kvm", Phase: p}
+	vm := inventory.VM{ID: strings.ToLower(doc.UUID), Name: doc.Name, Kind: "kvm", Phase: p, Fingerprint: fingerprintOf(doc.Name, text)}
 	var odd []string
 	var err error
 	if vm.Owner, err = owner(doc.Metadata); err != nil {
@@ -176,13 +176,19 @@ func network(in libvirtxml.DomainInterface) string {
 	}
 }
 
-// Announced reads the XML of a guest that is about to arrive. It leaves out interface names that the hypervisor of the source chose: this
-// node will choose others, and the names may belong to other guests here.
-func Announced(text string) (inventory.VM, error) {
+// Starting reads the XML of a guest that has got its taps on this node.
+func Starting(text string) (inventory.VM, error) {
 	vm, _, err := read(text, fsm.PhaseIncoming, inventory.PCIDevices)
 	if err == nil && vm.ID == "" {
 		err = errors.New("domain XML: there is no UUID in it")
 	}
+	return vm, err
+}
+
+// Announced reads the XML of a guest that is about to arrive. It leaves out interface names that the hypervisor of the source chose: this
+// node will choose others, and the names may belong to other guests here.
+func Announced(text string) (inventory.VM, error) {
+	vm, err := Starting(text)
 	for i := range vm.NICs {
 		for _, made := range []string{"vnet", "vif", "macvtap", "macvlan"} {
 			if strings.HasPrefix(vm.NICs[i].Tap, made) {

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
@@ -24,17 +25,18 @@ type Config struct {
 	Socket string `toml:"socket"`
 	// HookTimeout is how long a migration to this node may wait until libvirt's hook decides without the agent. Default 15 s.
 	HookTimeout configtype.Duration `toml:"hook_timeout"`
-	// HookStrict refuses migrations to this node while the agent does not run, or may not know all blocks. Without it, the VMs may come, and
-	// the kernel enforces the last known blocks.
+	// HookStrict also refuses migrations to this node while its running agent may not know all blocks. The hook reads the key itself, because
+	// it tells a missing key from false.
 	HookStrict bool `toml:"hook_strict"`
 	// MigrateURI is where this node's libvirt reaches that of another node, for migrations that Palisade asks for. {node} is the name of
 	// the other node and {address} its address. Default DefaultMigrateURI.
-	MigrateURI string `toml:"migrate_uri"`
+	MigrateURI string             `toml:"migrate_uri"`
+	Registry   inventory.Registry `toml:"-"` // set by the agent
 }
 
 // Open implements inventory.Section.
 func (c *Config) Open(n inventory.Node) (inventory.Driver, error) {
-	return New(Options{Socket: c.Socket, MigrateURI: c.MigrateURI, Platform: n.Platform, Logger: n.Logger}), nil
+	return New(Options{Socket: c.Socket, MigrateURI: c.MigrateURI, Platform: n.Platform, Registry: c.Registry, Logger: n.Logger}), nil
 }
 
 // Options of a Driver. The zero value watches the local system daemon.
@@ -43,6 +45,7 @@ type Options struct {
 	MigrateURI string // default DefaultMigrateURI
 	// Platform is "openstack" or "opennebula" to take owners and addresses from that platform's metadata. By default none is read.
 	Platform string
+	Registry inventory.Registry // for the ids of OpenNebula's VMs
 	// Rescan is the time after which everything is listed again, in case an event was lost. Default 30 s.
 	Rescan time.Duration
 	// Timeout is how long libvirt may take for one answer. Then the driver connects anew. Default 10 s.
@@ -58,6 +61,8 @@ type Driver struct {
 	opt   Options
 	log   *slog.Logger
 	watch func() *links // watchLinks, except in tests
+
+	incomplete atomic.Bool
 
 	// Used by Run's goroutine only. These fields outlive a connection, so that no VM disappears when the connection is lost.
 	known    map[string]domain
@@ -130,6 +135,7 @@ func (d *Driver) session(ctx context.Context, report func(inventory.Report)) (li
 	defer alive.Stop()
 	retry := newRetries()
 	defer retry.stop()
+	caughtUp := d.opt.Registry.CaughtUp
 	var looked time.Time // when newcomers was last called
 	for {
 		select {
@@ -137,6 +143,8 @@ func (d *Driver) session(ctx context.Context, report func(inventory.Report)) (li
 			return true, nil
 		case <-c.lost:
 			return true, errors.New("the connection was closed")
+		case <-caughtUp:
+			caughtUp = nil
 		case ref := <-c.events:
 			err = d.refresh(c, c.drain(ref))
 		case <-links.changed:
@@ -166,24 +174,28 @@ func (d *Driver) session(ctx context.Context, report func(inventory.Report)) (li
 // because libvirt has just confirmed it.
 func (d *Driver) publish(report func(inventory.Report), reconnected bool) {
 	vms := make([]inventory.VM, 0, len(d.known))
-	for _, dom := range d.known {
-		vms = append(vms, dom.vm)
+	leaving := map[string]bool{}
+	var returned []string
+	for uuid, dom := range d.known {
+		vm, certain := d.identify(dom.vm)
+		if !certain {
+			continue
+		}
+		vms, leaving[vm.ID] = append(vms, vm), dom.leaving
+		if dom.returned {
+			returned, dom.returned = append(returned, vm.ID), false
+			d.known[uuid] = dom
+		}
 	}
+	d.incomplete.Store(len(vms) < len(d.known))
 	inventory.Sort(vms)
 	before := d.reported
 	if reconnected {
 		before = nil
 	}
-	news := inventory.Arrivals(before, vms)
-	for id, dom := range d.known {
-		if dom.returned {
-			news = append(news, id)
-			dom.returned = false
-			d.known[id] = dom
-		}
-	}
+	news := append(inventory.Arrivals(before, vms), returned...)
 	slices.Sort(news)
-	arrived := slices.DeleteFunc(slices.Compact(news), func(id string) bool { return d.known[id].leaving })
+	arrived := slices.DeleteFunc(slices.Compact(news), func(id string) bool { return leaving[id] })
 	found := reconnected && d.begun
 	if d.begun && !found && len(arrived) == 0 && inventory.Equal(d.reported, vms) {
 		return
@@ -191,6 +203,21 @@ func (d *Driver) publish(report func(inventory.Report), reconnected bool) {
 	d.reported, d.begun = vms, true
 	report(inventory.Report{VMs: vms, Arrived: arrived, Found: found})
 }
+
+// identify gives a VM the id that it has in the registry. A new id is not certain while the registry may be outdated: it would unblock the
+// VM.
+func (d *Driver) identify(vm inventory.VM) (_ inventory.VM, certain bool) {
+	registry := d.opt.Registry
+	if registry.Store == nil {
+		return vm, true
+	}
+	current := registry.Current() // before the view is read
+	vm.ID, certain = IDIn(registry.Store.View(), vm)
+	return vm, certain || current
+}
+
+// Incomplete reports whether domains are missing from the last report, because their ids are not certain yet.
+func (d *Driver) Incomplete() bool { return d.incomplete.Load() }
 
 // list reads every domain again.
 func (d *Driver) list(c *connection) error {

@@ -39,6 +39,7 @@ type metadataEntry struct {
 	UserID   string `xml:"uid"`
 	UserName string `xml:"uname"`
 	Name     string `xml:"name"`
+	Created  string `xml:"stime"`
 }
 
 // tenant returns the platform that wrote the entry, and its id for the VM's owner. Both are empty for entries of other programs.
