@@ -17,7 +17,7 @@ import (
 const defaultAuditDays = 400
 
 func (c *Config) setDefaults() {
-	c.DataDir = cmp.Or(c.DataDir, "/var/lib/palisade")
+	c.DataDir = cmp.Or(c.DataDir, hook.DefaultDataDir)
 	c.Node.Name = cmp.Or(c.Node.Name, c.Node.ID)
 	c.Cluster.CertificateLifetime.Duration = cmp.Or(c.Cluster.CertificateLifetime.Duration, pki.LeafLifetime)
 	c.API.Socket = cmp.Or(c.API.Socket, hook.DefaultSocket)

@@ -125,7 +125,7 @@ func TestSlowABlockedGuestIsManaged(t *testing.T) {
 	l.checkLift(t, f, w, victims, b.ID)
 }
 
-// refuses checks that a node without an agent refuses a guest if hook_strict is set.
+// refuses checks that a node without an agent refuses a guest.
 func (l *lab) refuses(t *testing.T, node string) {
 	t.Helper()
 	config := filepath.Join(l.Dir(), node, "agent.toml")
@@ -139,11 +139,11 @@ func (l *lab) refuses(t *testing.T, node string) {
 		}
 	}
 	defer put(string(original))
-	put(strings.Replace(string(original), "[inventory.libvirt]\n", "[inventory.libvirt]\nhook_strict = true\n", 1))
+	put(strings.Replace(string(original), "[inventory.libvirt]\n", "[inventory.libvirt]\nhook_timeout = \"1s\"\n", 1))
 	if err := l.KillAgent(t.Context(), node, syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := l.Migrate(t.Context(), "guest1", node); err == nil || !strings.Contains(err.Error(), "hook_strict is set") {
+	if _, err := l.Migrate(t.Context(), "guest1", node); err == nil || !strings.Contains(err.Error(), "hook_strict = false") {
 		t.Errorf("a node whose agent does not run did not refuse the guest: %v", err)
 	}
 	put(string(original)) // the agent reads it when it starts

@@ -9,14 +9,11 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/enforce/nft"
+	"github.com/palisade/palisade/internal/linux/datadir"
 )
 
-// Empty files in the data directory say that the node is passive, also at boot and without an agent.
-const (
-	bypassFile = "bypass"       // created by root; its modification time is when the bypass began
-	endedFile  = "bypass.ended" // bypassFile, renamed when the bypass ends; kept until the audit has recorded the bypass
-	watchFile  = "watch-only"   // created by the agent while the fleet is in watch-only mode
-)
+// endedFile is datadir.BypassMark, renamed when the bypass ends. It is kept until the audit has recorded the bypass.
+const endedFile = "bypass.ended"
 
 // Files manages the marker files in a node's data directory. Root writes them although the agent's user owns the directory, so Files
 // follows no symbolic link out of the directory.
@@ -72,7 +69,9 @@ func syncDir(root *os.Root) error {
 }
 
 // Dormant reports whether the tables must be dormant according to the marker files and the node's config.
-func (f Files) Dormant() bool { return f.WatchOnly || f.has(bypassFile) || f.has(watchFile) }
+func (f Files) Dormant() bool {
+	return f.WatchOnly || f.has(datadir.BypassMark) || f.has(datadir.WatchOnlyMark)
+}
 
 // OfLinks reports whether a table belongs to the links of moved VMs, or of apps. These tables stay active: a moved VM has no other way to
 // its network, and what a VM answers to an app would leave the node without encryption.
@@ -83,7 +82,7 @@ func OfLinks(table string) bool {
 // Bypass takes Palisade out of the packet path. If the marker file can't be written, the tables still become dormant, but a running agent
 // makes them active again.
 func (f Files) Bypass(ctx context.Context) error {
-	marked := f.set(bypassFile, true)
+	marked := f.set(datadir.BypassMark, true)
 	if marked != nil {
 		marked = fmt.Errorf("the agent will undo the bypass, so stop it: %w", marked)
 	}
@@ -92,7 +91,9 @@ func (f Files) Bypass(ctx context.Context) error {
 
 // EndBypass undoes Bypass. It reports whether the node was bypassed.
 func (f Files) EndBypass(ctx context.Context) (was bool, err error) {
-	err = f.in(func(root *os.Root) error { return errors.Join(root.Rename(bypassFile, endedFile), syncDir(root)) })
+	err = f.in(func(root *os.Root) error {
+		return errors.Join(root.Rename(datadir.BypassMark, endedFile), syncDir(root))
+	})
 	if was = err == nil; !was && !errors.Is(err, fs.ErrNotExist) {
 		return false, err
 	}

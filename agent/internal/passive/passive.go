@@ -12,6 +12,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/linux/datadir"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/util/loop"
 	"github.com/palisade/palisade/internal/util/text"
@@ -52,13 +53,13 @@ func (s *Switch) caughtUp() bool {
 	}
 }
 
-// wanted returns why and whether the node should be passive. An outdated state must not end watch-only mode, so watchFile counts until the
+// wanted returns why and whether the node should be passive. An outdated state must not end watch-only mode, so datadir.WatchOnlyMark counts until the
 // state has caught up.
 func (s *Switch) wanted() (p fsm.Passive, is bool) {
-	if since, bypassed := s.Files.since(bypassFile); bypassed {
+	if since, bypassed := s.Files.since(datadir.BypassMark); bypassed {
 		return fsm.Passive{Bypass: true, Since: since}, true
 	}
-	return fsm.Passive{Since: s.began}, s.Files.WatchOnly || s.Node.View().WatchOnly() || !s.caughtUp() && s.Files.has(watchFile)
+	return fsm.Passive{Since: s.began}, s.Files.WatchOnly || s.Node.View().WatchOnly() || !s.caughtUp() && s.Files.has(datadir.WatchOnlyMark)
 }
 
 // Dormant reports whether the tables are dormant, or are about to become so.
@@ -116,7 +117,7 @@ func (s *Switch) Run(ctx context.Context) error {
 		err := s.follow(ctx, true)
 		if err == nil && s.caughtUp() {
 			loop.Wake(changed)
-			err = s.Files.set(watchFile, s.Node.View().WatchOnly())
+			err = s.Files.set(datadir.WatchOnlyMark, s.Node.View().WatchOnly())
 		}
 		if err != nil && ctx.Err() == nil {
 			s.Node.Log.Error("can't switch between enforcing and watching; trying again", "err", err)
@@ -169,7 +170,7 @@ func (s *Switch) Problems() []feature.Problem {
 
 func (s *Switch) bypassed(time.Time) string {
 	var nodes []string
-	if s.Files.has(bypassFile) {
+	if s.Files.has(datadir.BypassMark) {
 		nodes = append(nodes, s.Node.ID)
 	}
 	view := s.Node.View()

@@ -10,10 +10,13 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net"
 	"net/http"
+	"slices"
 	"time"
 
+	"github.com/palisade/palisade/internal/util/loop"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -56,53 +59,64 @@ func (c Call) Exit(ctx context.Context, stdin io.Reader, stderr io.Writer) int {
 const (
 	// maxXML limits the size of a domain's XML.
 	maxXML = 800 << 10
-	// releaseTimeout and startTimeout limit how long the hook waits for the agent when a guest was released or is about to start. libvirt
-	// waits meanwhile.
+	// These limit how long the hook waits for the agent when a guest was released or is about to start. libvirt waits meanwhile.
 	releaseTimeout = 100 * time.Millisecond
-	startTimeout   = 500 * time.Millisecond
+	prepareTimeout = 500 * time.Millisecond
+	retryPause     = 50 * time.Millisecond
 )
 
 // Decide returns an error if the guest must not come. It never calls libvirt, because libvirt waits for the hook. Only the start of a
 // migration to this node can be refused. All other operations return nil, whatever goes wrong: if the hook fails when a guest starts, or
 // when libvirt reconnects to a running guest, libvirt ends the guest.
 func (c Call) Decide(ctx context.Context, stdin io.Reader) error {
-	begins := c.Operation == "migrate" && c.Sub == "begin"
-	starts := c.Operation == "prepare" && c.Sub == "begin"
-	if !begins && !starts && c.Operation != "release" {
+	if c.Operation != "release" && (c.Sub != "begin" || !slices.Contains([]string{"migrate", "prepare"}, c.Operation)) {
 		return nil
 	}
 	xml, err := io.ReadAll(io.LimitReader(stdin, maxXML+1))
 	cfg, bad := LoadConfig(c.Config)
-	if !begins {
-		limit := releaseTimeout
-		if starts {
-			limit = startTimeout
-		}
-		ctx, cancel := context.WithTimeout(ctx, min(cfg.Timeout, limit))
-		defer cancel()
-		_, _ = c.ask(ctx, cfg.Socket, xml) // only a hint: the agent would find the change by itself
-		return nil
-	}
 	switch {
+	case c.Operation == "release":
+		c.tell(ctx, cfg, releaseTimeout, xml) // only a hint: the agent would find the change by itself
+	case c.Operation == "prepare":
+		c.tell(ctx, cfg, prepareTimeout, xml)
 	case err != nil:
 		return fmt.Errorf("can't read the domain's XML: %w", err)
 	case len(xml) > maxXML:
 		return fmt.Errorf("the domain's XML is larger than %d bytes", maxXML)
+	default:
+		return c.migrate(ctx, cfg, bad, xml)
 	}
-	ctx, cancel := context.WithTimeout(ctx, cfg.Timeout)
+	return nil
+}
+
+func (c Call) tell(ctx context.Context, cfg Config, limit time.Duration, xml []byte) {
+	ctx, cancel := context.WithTimeout(ctx, min(cfg.Timeout, limit))
 	defer cancel()
-	answer, err := c.ask(ctx, cfg.Socket, xml)
-	switch {
-	case err == nil && answer.Allow:
-		return nil
-	case err == nil:
-		return fmt.Errorf("refused to let %s in: %s", c.Guest, answer.Reason)
-	case cfg.Absent, !cfg.Strict:
-		// Fail open: the kernel enforces the blocks that were known last. They were loaded before libvirt started.
-		return nil
+	_, _ = c.ask(ctx, cfg.Socket, xml)
+}
+
+// migrate decides about a guest that migrates here. bad is the error of the config.
+func (c Call) migrate(ctx context.Context, cfg Config, bad error, xml []byte) error {
+	strict := cfg.Enforces()
+	if cfg.Strict != nil {
+		strict = *cfg.Strict
 	}
-	return fmt.Errorf("refused to let %s in: the agent of this node gave no answer, and hook_strict is set: %w",
-		c.Guest, errors.Join(err, bad))
+	for end := time.Now().Add(cfg.Timeout); ; {
+		attempt, cancel := context.WithTimeout(ctx, cfg.Timeout) // an agent that has just returned gets the whole time
+		answer, err := c.ask(attempt, cfg.Socket, xml)
+		cancel()
+		switch {
+		case err == nil && answer.Allow:
+			return nil
+		case err == nil:
+			return fmt.Errorf("refused to let %s in: %s", c.Guest, answer.Reason)
+		case !strict, cfg.Strict == nil && errors.Is(err, fs.ErrPermission): // a security policy hides an agent that may well run
+			return nil // fail open: the kernel enforces the blocks that were known last
+		case bad != nil || time.Now().After(end) || !loop.Sleep(ctx, retryPause):
+			return fmt.Errorf("refused to let %s in: the agent of this node gave no answer, so the node may have missed a block. "+
+				"Start the agent, or set hook_strict = false in [inventory.libvirt] of %s: %w", c.Guest, c.Config, errors.Join(err, bad))
+		}
+	}
 }
 
 // question and decision are the bodies of the agent's route for the hook, as far as the hook needs them.

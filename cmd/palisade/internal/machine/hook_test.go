@@ -62,7 +62,7 @@ func TestLibvirtHook(t *testing.T) {
 			"migrate"},
 		"refused, whatever the setting": {"web migrate begin -", refuse, "hook_strict = false", 1, "refused to let web in", "migrate"},
 		"no agent":                      {"web migrate begin -", nil, "", 0, "", ""},
-		"no agent, strict":              {"web migrate begin -", nil, "hook_strict = true", 1, "hook_strict is set", ""},
+		"no agent, strict":              {"web migrate begin -", nil, "hook_strict = true\nhook_timeout = \"50ms\"", 1, "hook_strict =", ""},
 		"an agent that hangs":           {"web migrate begin -", hang, "hook_timeout = \"100ms\"", 0, "", "migrate"},
 		"an agent that hangs, strict": {"web migrate begin -", hang, "hook_timeout = \"100ms\"\nhook_strict = true", 1,
 			"gave no answer", "migrate"},
