@@ -110,6 +110,7 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 		Lists: h.lists, Missing: missing, Canary: probed, Now: m.now, ShowPage: pages.show, Venet: w.cfg.Inventory.hasOpenVZ(),
 		Loose:     func() map[string]error { return h.devices.WithNew(t.blocks.Unenforced()) },
 		Passive:   t.passive.Why,
+		Blocked:   saver.Blocked,
 		Freed:     func(macs []fsm.MAC) { announcer.Freed(macs) },
 		Incidents: incidents, Registry: w.metrics, Logger: log.With("room", "enforcer"),
 	})

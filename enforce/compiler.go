@@ -27,6 +27,8 @@ type Compiler struct {
 
 	localTaps     map[string]bool    // the fixed taps in local, see fsm.FixedTap
 	withFixedTaps map[part][]fsm.NIC // the blocked VMs that have fixed taps in the state, with their NICs
+
+	changedVMs BlockedVMs // for TakeBlockedVMs
 }
 
 // NewCompiler returns a compiler that holds nothing.
@@ -41,6 +43,7 @@ func (c *Compiler) Reset(v *fsm.View, l Local) Delta {
 	c.parts, c.refs = make(map[part][]Element), make(map[Element]int, v.CountActive())
 	c.answers, c.pages = 0, 0
 	c.localTaps, c.withFixedTaps = fixedTapsOf(l), make(map[part][]fsm.NIC)
+	c.changedVMs = BlockedVMs{Complete: true}
 	c.resets++
 	c.addBlocks()
 	c.replaceAll(nil)
@@ -254,6 +257,7 @@ func (c *Compiler) replace(p part, before map[Element]bool) {
 	case p.target != fsm.Target{}:
 		now = c.expand(p)
 		c.trackFixedTaps(p)
+		c.noteVM(p)
 	case c.answers > 0:
 		now = compact(c.local.answering(c.guards, p.vm, p.port))
 	}

@@ -157,7 +157,7 @@ func TestIncremental(t *testing.T) {
 		f := newFleet(t)
 		c := NewCompiler()
 		l := Local{PagePort: 8081}
-		mirror := make(map[Element]struct{})
+		mirror, blocked := make(map[Element]struct{}), map[string]*BlockedVM{}
 		for range rapid.IntRange(1, 25).Draw(rt, "steps") {
 			var ops []fsm.Op
 			for range rapid.IntRange(0, 3).Draw(rt, "ops") {
@@ -177,8 +177,33 @@ func TestIncremental(t *testing.T) {
 			d := c.Update(v, events, l)
 			follow(rt, mirror, d)
 			checkState(rt, mirror, c, v, l)
+			checkBlockedVMs(rt, blocked, c)
 		}
 	})
+}
+
+// checkBlockedVMs follows the changes of the blocked VMs. They must be those of a fresh compiler, and ask for no more than the kernel has.
+func checkBlockedVMs(t *rapid.T, blocked map[string]*BlockedVM, c *Compiler) {
+	change, fresh := c.TakeBlockedVMs(), NewCompiler()
+	if change.Complete {
+		clear(blocked)
+	}
+	maps.Copy(blocked, change.VMs)
+	fresh.Reset(c.view, c.local)
+	want := fresh.TakeBlockedVMs().VMs
+	for _, vms := range []map[string]*BlockedVM{blocked, want} {
+		maps.DeleteFunc(vms, func(_ string, vm *BlockedVM) bool { return vm == nil })
+	}
+	if !maps.EqualFunc(blocked, want, func(a, b *BlockedVM) bool { return slices.Equal(a.Treatments, b.Treatments) }) {
+		t.Fatalf("blocked are %v, want %v", blocked, want)
+	}
+	for id, vm := range blocked {
+		for _, e := range vm.Starts(c.local.NICs.Get(id), nil).Add {
+			if c.guards.allowsTap(e.Tap) && !c.Holds(e) {
+				t.Fatalf("the hook would add %v for %s, but the agent does not", e, id)
+			}
+		}
+	}
 }
 
 // follow applies a delta, and fails if it adds an existing element or removes a missing one.

@@ -59,6 +59,7 @@ type Enforcer struct {
 	drift       *watchdog.Drift
 	drops       *drops.Meter
 	series      *drops.Series
+	blocked     func(enforce.BlockedVMs)
 	held        nft.Held          // what the kernel contained before Run; Run moves the elements to pending.leftover
 	clock       func() time.Time  // the fleet's clock, by which log entries are stamped
 	canary      []enforce.Element // always in the kernel, for test packets
@@ -110,13 +111,14 @@ type Options struct {
 	Store    *fsm.Store
 	CaughtUp <-chan struct{} // closed once the state was as new as the leader's
 	Kernel   Kernel
-	Lists    *Lists                  // enforces blocks on lists; nil only in tests that need no reports
-	Missing  map[fsm.Kind]error      // kinds of blocks that this kernel does not support: such blocks drop everything
-	Canary   []enforce.Element       // always in the kernel, for test packets
-	Loose    func() map[string]error // returns the interfaces on which blocks can't be enforced; may be nil
-	Freed    func([]fsm.MAC)         // called with MAC addresses that are no longer blocked; must not block; may be nil
-	Now      func() time.Time        // the fleet's clock, by which log entries are stamped; time.Now if nil
-	Held     nft.Held                // what the kernel contains before Run
+	Lists    *Lists                   // enforces blocks on lists; nil only in tests that need no reports
+	Missing  map[fsm.Kind]error       // kinds of blocks that this kernel does not support: such blocks drop everything
+	Canary   []enforce.Element        // always in the kernel, for test packets
+	Loose    func() map[string]error  // returns the interfaces on which blocks can't be enforced; may be nil
+	Freed    func([]fsm.MAC)          // called with MAC addresses that are no longer blocked; must not block; may be nil
+	Blocked  func(enforce.BlockedVMs) // called with changes of the blocked VMs, once the state has caught up; must not block; may be nil
+	Now      func() time.Time         // the fleet's clock, by which log entries are stamped; time.Now if nil
+	Held     nft.Held                 // what the kernel contains before Run
 	// ProxmoxPrefix is enforce.Local.ProxmoxPrefix.
 	ProxmoxPrefix string
 	// Answering is told before each change of the kernel whether the node will answer for blocked targets. It must not block, and may be nil.
@@ -139,7 +141,7 @@ type Options struct {
 func New(o Options) *Enforcer {
 	e := &Enforcer{
 		syncLoop: newSyncLoop(o.Store, o.CaughtUp), log: o.Logger, kernel: o.Kernel, lists: o.Lists,
-		canary: o.Canary, freed: o.Freed, held: o.Held, registry: o.Registry, incidents: o.Incidents,
+		canary: o.Canary, freed: o.Freed, blocked: o.Blocked, held: o.Held, registry: o.Registry, incidents: o.Incidents,
 		compiler: enforce.NewCompiler(),
 		lookCh:   make(chan struct{}, 1),
 		local:    enforce.Local{Node: o.Node, Venet: o.Venet, ProxmoxPrefix: o.ProxmoxPrefix},

@@ -92,6 +92,7 @@ func (e *Enforcer) push(ctx context.Context, p *pending) error {
 		e.added.Index = p.view.Index()
 		return nil
 	}
+	e.tellBlocked()
 	e.record(p, problem)
 	now := e.clock()
 	for _, at := range p.stamps {
@@ -99,6 +100,15 @@ func (e *Enforcer) push(ctx context.Context, p *pending) error {
 	}
 	p.events, p.stamps = nil, p.stamps[:0]
 	return nil
+}
+
+func (e *Enforcer) tellBlocked() {
+	e.mu.Lock()
+	change := e.compiler.TakeBlockedVMs()
+	e.mu.Unlock()
+	if e.blocked != nil {
+		e.blocked(change)
+	}
 }
 
 // overdue reports whether a pending block should have started by this node's clock. An earlier agent process may have started it without a

@@ -4,6 +4,8 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
+	"slices"
 	"sync"
 	"time"
 
@@ -29,6 +31,7 @@ type Saver struct {
 	index   uint64               // log index that the kernel enforces
 	lists   *enforce.Lists       // in the kernel; nil until Brought is called
 	listsAt uint64               // log index of lists
+	vms     enforce.BlockedVMs   // changes since the last write
 	problem map[string]error     // why blocks or lists could not be written
 	wake    chan struct{}        // wakes the goroutine that writes blocks
 	wakeful chan struct{}        // wakes the goroutine that writes lists
@@ -37,6 +40,8 @@ type Saver struct {
 	held    map[boot.Packed]struct{}
 	written uint64 // log index on disk
 	writer  *boot.BlocksWriter
+	blocked map[string]enforce.BlockedVM // nil until the agent has named all
+	vmsDue  bool                         // the file of the VMs is outdated
 }
 
 // timing limits how often the Saver writes.
@@ -77,6 +82,20 @@ func (s *Saver) Applied(d enforce.Delta) {
 	}
 }
 
+// Blocked records a change of the blocked VMs.
+func (s *Saver) Blocked(change enforce.BlockedVMs) {
+	if !change.Complete && len(change.VMs) == 0 {
+		return
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if change.Complete || s.vms.VMs == nil {
+		s.vms = enforce.BlockedVMs{Complete: change.Complete || s.vms.Complete, VMs: map[string]*enforce.BlockedVM{}}
+	}
+	maps.Copy(s.vms.VMs, change.VMs)
+	loop.Wake(s.wake)
+}
+
 // Brought records the lists that are in the kernel.
 func (s *Saver) Brought(c nft.ListChange) {
 	s.mu.Lock()
@@ -97,7 +116,9 @@ func (s *Saver) Run(ctx context.Context) error {
 		}
 	}
 	var wg sync.WaitGroup
-	wg.Go(func() { s.pace(ctx, "blocks", s.wake, s.saveBlocks) })
+	wg.Go(func() {
+		s.pace(ctx, "blocks", s.wake, func(last bool) error { return errors.Join(s.saveBlocks(last), s.saveVMs()) })
+	})
 	var hash [32]byte
 	wg.Go(func() { s.pace(ctx, "lists", s.wakeful, func(bool) error { return s.saveLists(&hash) }) })
 	wg.Wait()
@@ -151,6 +172,7 @@ func (s *Saver) saveBlocks(last bool) error {
 		for e := range s.held {
 			all[e.Element()] = struct{}{}
 		}
+		s.vmsDue = true
 		err = s.writer.Begin(boot.Blocks{Index: index, Elements: all})
 	case len(d.Add)+len(d.Remove) > 0, last && index != s.written:
 		// A new log index without a change of elements is written only when the Saver stops.
@@ -161,6 +183,35 @@ func (s *Saver) saveBlocks(last bool) error {
 	if err == nil {
 		s.written = index
 	}
+	return err
+}
+
+// saveVMs writes the blocked VMs if they have changed, or if the blocks are in a new file.
+func (s *Saver) saveVMs() error {
+	s.mu.Lock()
+	change := s.vms
+	s.vms = enforce.BlockedVMs{}
+	s.mu.Unlock()
+	if change.Complete {
+		s.blocked, s.vmsDue = map[string]enforce.BlockedVM{}, true
+	}
+	if s.blocked == nil {
+		return nil
+	}
+	for id, vm := range change.VMs {
+		old, known := s.blocked[id]
+		if vm == nil {
+			s.vmsDue = s.vmsDue || known
+			delete(s.blocked, id)
+		} else if !known || old.Fingerprint != vm.Fingerprint || !slices.Equal(old.Treatments, vm.Treatments) {
+			s.blocked[id], s.vmsDue = *vm, true
+		}
+	}
+	if !s.vmsDue {
+		return nil
+	}
+	err := boot.WriteVMs(s.dir, s.blocked)
+	s.vmsDue = err != nil
 	return err
 }
 
