@@ -1,7 +1,6 @@
 package restrict
 
 import (
-	"maps"
 	"slices"
 	"time"
 
@@ -20,14 +19,7 @@ func (r *Restriction[T]) plan(c *Change) (*outcome[T], error) {
 	p.Measures = changed.Measures
 	p.Links = r.followLinks(p)
 	if !c.Local.Reported {
-		p.Booting, p.Index = r.origin == booted, r.record.Index
-		p.Guests = savedGuests(r.record.Guests, c, p.Booting)
-		p.Links = slices.Clone(p.Links)
-		for i, l := range p.Links {
-			if _, known := slices.BinarySearch(r.record.Interfaces, l.Index); !known { // its VM may have started while no agent ran
-				p.Links[i].Since = p.Now
-			}
-		}
+		r.planSaved(p, c)
 		return next, nil
 	}
 	if len(p.Measures) > 0 {
@@ -48,6 +40,18 @@ func (r *Restriction[T]) plan(c *Change) (*outcome[T], error) {
 	r.origin, p.Index = ours, r.record.Index
 	next.Kept = describeKept(next.kept, p)
 	return next, nil
+}
+
+// planSaved completes a plan with the saved guests.
+func (r *Restriction[T]) planSaved(p *Plan[T], c *Change) {
+	p.Booting, p.Index = r.origin == booted || r.origin == hooked, r.record.Index
+	p.Guests = savedGuests(r.record.Guests, c, r.origin == booted)
+	p.Links = slices.Clone(p.Links)
+	for i, l := range p.Links {
+		if _, known := slices.BinarySearch(r.record.Interfaces, l.Index); !known { // its VM may have started while no agent ran
+			p.Links[i].Since = p.Now
+		}
+	}
 }
 
 func (r *Restriction[T]) decide(s *State) []Measure[T] {
@@ -120,18 +124,28 @@ func (r *Restriction[T]) followLinks(p *Plan[T]) []Link {
 // belong to other VMs by now, or the node has booted.
 func savedGuests(saved map[string]Guest, c *Change, booting bool) map[string]Guest {
 	owners := tapOwners(c.Local.NICs.All())
-	guests := maps.Clone(saved)
-	for id, g := range guests {
-		g.Cards = slices.DeleteFunc(slices.Clone(g.Cards), func(card Card) bool {
-			owner, known := owners[card.Element]
-			return known && owner != id
-		})
+	guests := make(map[string]Guest, len(saved))
+	for id, g := range saved {
 		if booting {
 			g.Cards = g.AtBoot
+		}
+		g.Cards, g.AtBoot, g.NICs = withoutOthers(g.Cards, id, owners), withoutOthers(g.AtBoot, id, owners), slices.Clone(g.NICs)
+		for i, n := range g.NICs {
+			if owner, known := owners[n.Tap]; known && owner != id && !onVenet(n) {
+				g.NICs[i].Tap = ""
+			}
 		}
 		guests[id] = g
 	}
 	return guests
+}
+
+// withoutOthers returns the cards of a VM without the interfaces that other VMs have now; see tapOwners.
+func withoutOthers(cards []Card, vm string, owners map[string]string) []Card {
+	return slices.DeleteFunc(slices.Clone(cards), func(card Card) bool {
+		owner, known := owners[card.Element]
+		return known && owner != vm
+	})
 }
 
 // keepCardsAtBoot gives guests the saved cards for the next boot, and adds the saved guests that have not started again yet.

@@ -37,18 +37,13 @@ const (
 	ours           // from the record, with the names of interfaces
 	booted         // from the record, by Boot
 	foreign        // from something else, such as another program or release. So the record may be outdated
+	hooked         // like booted, but Start has then added the interfaces of guests
 )
 
 // markerSet has one element, which says from which record the tables were written, and whether by Boot.
 const markerSet = "written_from"
 
-func marker(sum uint32, booting bool) string {
-	by := ours
-	if booting {
-		by = booted
-	}
-	return fmt.Sprintf("%#08x . %#08x", sum, int(by))
-}
+func marker(sum uint32, by origin) string { return fmt.Sprintf("%#08x . %#08x", sum, int(by)) }
 
 // withMarker adds the marker to the table of the family inet.
 func withMarker(tables []table.Table, element string) []table.Table {
@@ -81,7 +76,7 @@ func (r *Restriction[T]) Boot(ctx context.Context, k Kernel, dir string) (measur
 	saved, unreadable := r.read(dir)
 	guests := savedGuests(saved.Guests, &Change{}, true)
 	p := &Plan[T]{Measures: saved.Measures, Guests: guests, Booting: true, Index: saved.Index, Now: time.Now()}
-	if _, err := r.apply(ctx, k, p, saved.sum); err != nil {
+	if _, err := r.apply(ctx, k, p, marker(saved.sum, booted)); err != nil {
 		return 0, errors.Join(unreadable, err)
 	}
 	for _, m := range p.Measures {
@@ -102,15 +97,14 @@ func (r *Restriction[T]) adopt(ctx context.Context) error {
 		r.o.Log.Error("saved restrictions are damaged", "tables", r.def.Table, "err", err)
 		r.record.text = nil // so that they are saved again
 	}
-	_, byAgent := sets[markerSet].Lookup(marker(r.record.sum, false))
-	_, byBoot := sets[markerSet].Lookup(marker(r.record.sum, true))
-	switch {
-	case byBoot:
-		r.origin = booted
-	case byAgent, len(sets) == 0 && len(r.record.Measures) == 0:
+	r.origin = foreign
+	if len(sets) == 0 && len(r.record.Measures) == 0 {
 		r.origin = ours
-	default:
-		r.origin = foreign
+	}
+	for _, by := range []origin{ours, booted, hooked} {
+		if _, found := sets[markerSet].Lookup(marker(r.record.sum, by)); found {
+			r.origin = by
+		}
 	}
 	return nil
 }

@@ -206,6 +206,7 @@ type Change struct {
 type Any interface {
 	Names() Names
 	Boot(ctx context.Context, k Kernel, dir string) (measures int, err error)
+	Start(ctx context.Context, o Options, id string, nics []fsm.NIC) error
 	Open(o Options)
 	Sync(ctx context.Context, c Change) error
 	Check(ctx context.Context) error

@@ -209,7 +209,7 @@ func (r *Restriction[T]) expireAt(t time.Time) {
 
 // write brings the kernel to a plan, and publishes the outcome once the tables were read back.
 func (r *Restriction[T]) write(ctx context.Context, next *outcome[T]) error {
-	rules, err := r.apply(ctx, r.o.Kernel, &next.plan, r.record.sum)
+	rules, err := r.apply(ctx, r.o.Kernel, &next.plan, marker(r.record.sum, r.origin))
 	if err != nil {
 		return err
 	}
@@ -223,7 +223,7 @@ func (r *Restriction[T]) write(ctx context.Context, next *outcome[T]) error {
 }
 
 // apply renders a plan, and writes those of its tables whose family the kernel has.
-func (r *Restriction[T]) apply(ctx context.Context, k Kernel, p *Plan[T], sum uint32) (rules Rules, err error) {
+func (r *Restriction[T]) apply(ctx context.Context, k Kernel, p *Plan[T], mark string) (rules Rules, err error) {
 	if len(p.Measures) == 0 {
 		return rules, k.Apply(ctx)
 	}
@@ -242,7 +242,7 @@ func (r *Restriction[T]) apply(ctx context.Context, k Kernel, p *Plan[T], sum ui
 			tables = append(tables, t)
 		}
 	}
-	return rules, k.Apply(ctx, withMarker(tables, marker(sum, p.Booting))...)
+	return rules, k.Apply(ctx, withMarker(tables, mark)...)
 }
 
 // Check returns an error if another program has changed the tables. The next Sync repairs them.

@@ -1,11 +1,16 @@
 package metering
 
 import (
+	"log/slog"
 	"net/netip"
 	"slices"
 	"testing"
+	"time"
 
+	"github.com/palisade/palisade/enforce/nft"
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/node/links"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 )
@@ -98,4 +103,68 @@ func TestABlockOfPublicTrafficPrecedesItsVM(t *testing.T) {
 	closedFor("no longer", b.Blocked)
 	apply(fsm.LiftBlock{ID: block.ID})
 	closedFor("lifted")
+}
+
+// The VM's domain is transient, so the state has no NIC of it while it is off.
+func TestAPortStaysClosedWhenItsVMStartsWithoutTheAgent(t *testing.T) {
+	for _, afterBoot := range []bool{false, true} {
+		b := newPublicBed(t)
+		n := b.nodes["n1"]
+		b.run("web", "n1", "alice", bridged())
+		port := fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 17, First: testnet.Port, Last: testnet.Port}}, PublicOnly: true}
+		b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Terms: port})
+		b.fleet.Apply(fsm.ObserveVM{ID: "web", Node: "n1", Phase: fsm.PhaseRemoved, Epoch: 1})
+		delete(n.nics, "web")
+		b.reconcile()
+		offline := func() (*restrict.Restriction[ruleTerms], restrict.Options) {
+			tables := nft.NewTables(nft.Options{NetNS: b.Host.NS.FD})
+			t.Cleanup(func() { _ = tables.Close() })
+			log := slog.New(slog.DiscardHandler)
+			return New(b.node("n1")).Tables, restrict.Options{Kernel: tables.Open("trafficn1"), Dir: n.dir, Links: links.New(log), Now: time.Now}
+		}
+		starts := func(vm, tap string) {
+			t.Helper()
+			r, o := offline()
+			if err := r.Start(t.Context(), o, vm, []fsm.NIC{{MAC: fsm.MAC{2, 9}, Tap: tap}}); err != nil {
+				t.Fatal(err)
+			}
+		}
+		boots := func() {
+			t.Helper()
+			r, o := offline()
+			if _, err := r.Boot(t.Context(), o.Kernel, o.Dir); err != nil {
+				t.Fatal(err)
+			}
+		}
+		expect := func(what string, closed bool) {
+			t.Helper()
+			f, other := b.Flow(b.Blocked, b.Outside, false), b.Flow(b.Innocent, b.Outside, false)
+			f.Send(20)
+			other.Send(20)
+			other.Arrived(t, 20)
+			if !closed {
+				f.Arrived(t, 20)
+			} else if f.Lost() != 20 {
+				t.Errorf("after a boot: %v; %s: %d packets have passed", afterBoot, what, 20-f.Lost())
+			}
+		}
+		if afterBoot {
+			boots()
+		}
+		expect("the VM is off", false)
+		starts("web", "vnet1")
+		starts("shop", "vnet2")
+		expect("it has started", true)
+
+		r, o := offline()
+		featuretest.Open(t, r, o)
+		featuretest.Sync(t, r, restrict.Change{View: fsm.NewStore().View(), Reset: true})
+		expect("the agent runs, but knows nothing yet", true)
+
+		starts("payer", "vnet1")
+		expect("another VM has its tap", false)
+		starts("web", "vnet1")
+		boots()
+		expect("the node has booted", false)
+	}
 }

@@ -1,0 +1,60 @@
+package restrict
+
+import (
+	"context"
+	"encoding/json"
+	"hash/crc32"
+	"slices"
+
+	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/boot"
+	"github.com/palisade/palisade/fsm"
+)
+
+// Start changes the record and the tables for a VM that starts with these NICs while no agent runs. Its interfaces lose the measures of
+// earlier VMs. If the restriction enforces blocks, they get the VM's saved ones. Start is used instead of Open, and needs no state.
+func (r *Restriction[T]) Start(ctx context.Context, o Options, id string, nics []fsm.NIC) error {
+	r.o = o
+	if err := r.adopt(ctx); err != nil || r.origin == foreign || len(r.record.Measures) == 0 {
+		return err
+	}
+	c := &Change{Local: enforce.Local{NICs: enforce.MapOf(map[string][]fsm.NIC{id: nics})}}
+	p := &Plan[T]{Measures: r.record.Measures, Now: o.Now()}
+	p.Links = r.followLinks(p)
+	r.planSaved(p, c)
+	owners := tapOwners(c.Local.NICs.All())
+	for i, m := range p.Measures {
+		p.Measures[i].Ahead = withoutOthers(m.Ahead, m.VM, owners)
+	}
+	if r.def.Enforces != nil {
+		p.Guests[id] = hostOf(&State{Local: &c.Local}, p.Links).started(p.Guests[id], nics)
+	}
+	r.record.Guests = p.Guests
+	text, err := json.Marshal(r.record)
+	if err != nil {
+		return err
+	}
+	if r.origin == booted {
+		r.origin = hooked
+	}
+	if _, err := r.apply(ctx, o.Kernel, p, marker(crc32.ChecksumIEEE(text), r.origin)); err != nil {
+		return err
+	}
+	return boot.WriteRestriction(o.Dir, r.def.Table, text)
+}
+
+// started returns a saved guest with new NICs. It keeps the cards of its earlier interfaces, whose counters the agent has not read yet.
+func (h *host) started(g Guest, nics []fsm.NIC) Guest {
+	g.Here, g.NICs = true, slices.Clone(nics)
+	g.Cards = slices.DeleteFunc(g.Cards, func(c Card) bool {
+		replaced := slices.ContainsFunc(nics, func(n fsm.NIC) bool { return n.Tap == c.Interface() })
+		return c.Interface() == "" || replaced // a packet that also matched by its address would be counted twice
+	})
+	for i, n := range g.NICs {
+		g.NICs[i].Network = h.networkOf(n)
+		if unseen(g.NICs[i]) == "" {
+			g.Cards = append(g.Cards, h.cardsOf(g.NICs[i])...)
+		}
+	}
+	return g
+}
