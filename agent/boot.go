@@ -16,6 +16,7 @@ import (
 	"github.com/palisade/palisade/agent/ruleset"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/enforce/nft"
+	"github.com/palisade/palisade/internal/linux/datadir"
 	"github.com/palisade/palisade/internal/linux/hook"
 	"github.com/palisade/palisade/internal/util/configtype"
 )
@@ -31,7 +32,10 @@ func BootConfig(path string, features ...feature.Feature) (Config, error) {
 	}
 	var lenient struct {
 		DataDir string `toml:"data_dir"`
-		Node    struct {
+		API     struct {
+			Socket string `toml:"socket"`
+		} `toml:"api"`
+		Node struct {
 			Guards    []configtype.Network `toml:"guards"`
 			WatchOnly bool                 `toml:"watch_only"`
 		} `toml:"node"`
@@ -41,13 +45,16 @@ func BootConfig(path string, features ...feature.Feature) (Config, error) {
 		lenient.Node.Guards = nil // they may be incomplete after an error
 	}
 	cfg = Config{DataDir: lenient.DataDir, Node: NodeConfig{Guards: lenient.Node.Guards, WatchOnly: lenient.Node.WatchOnly}}
-	cfg.Features = features
+	cfg.Features, cfg.API.Socket = features, lenient.API.Socket
 	cfg.setDefaults()
 	return cfg, err
 }
 
 // Boot loads the saved rules into a kernel that has no rules of Palisade; see ruleset.Load.
 func Boot(ctx context.Context, cfg Config, log *slog.Logger) (ruleset.Loaded, error) {
+	if unlock, err := datadir.LockRules(ctx, cfg.DataDir); err == nil { // without the directory, a stale copy must still be removed
+		defer unlock()
+	}
 	o := nft.Options{Changes: nft.NewChanges(), Dormancy: cfg.passiveFiles(), Logger: log}
 	kernel, lists, err := openBlocking(o)
 	if err != nil {

@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/enforce/canary"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/linux/datadir"
 	"github.com/palisade/palisade/internal/linux/routes"
 	netlinks "github.com/palisade/palisade/internal/node/links"
 )
@@ -35,6 +36,11 @@ type kernelTables struct {
 // openTables connects to the tables. If the kernel has no rules, it loads the saved ones. held describes the rules that the kernel has
 // then.
 func (w *wiring) openTables(ctx context.Context) (t *kernelTables, held nft.Held, err error) {
+	unlock, err := datadir.LockRules(ctx, w.cfg.DataDir)
+	if err != nil {
+		return nil, held, err
+	}
+	defer unlock() // from now on, the open socket keeps libvirt's hook from writing rules
 	changes := nft.NewChanges()
 	t = &kernelTables{changes: changes, passive: w.newPassive(changes, w.log.With("room", "passive"))}
 	o := nft.Options{Changes: changes, Dormancy: t.passive, Logger: w.log}

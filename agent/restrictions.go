@@ -21,12 +21,10 @@ import (
 // loadRestrictions brings the saved restrictions of all features into the kernel. One that fails does not stop the others.
 func loadRestrictions(ctx context.Context, cfg Config, o nft.Options) (err error) {
 	kernel := nft.NewTables(o)
-	all := []restrict.Any{proxyports.New(nil)}
-	for _, f := range cfg.Features {
-		all = append(all, f.New(feature.Node{}).Restrictions...)
-	}
-	for _, r := range all {
-		measures, failure := bootRestriction(ctx, r, restrict.Options{Kernel: kernel.Open(r.Names().Table), Dir: cfg.bootDir(), Log: o.Logger})
+	for _, r := range savedRestrictions(cfg) {
+		measures, failure := supervised(ctx, r, o.Logger, func(ctx context.Context) (int, error) {
+			return r.Boot(ctx, kernel.Open(r.Names().Table), cfg.bootDir())
+		})
 		if failure != nil {
 			err = errors.Join(err, fmt.Errorf("load %s: %w", r.Names().Title, failure))
 		}
@@ -37,12 +35,20 @@ func loadRestrictions(ctx context.Context, cfg Config, o nft.Options) (err error
 	return errors.Join(err, kernel.Close())
 }
 
-// bootRestriction loads one restriction. A saved measure on which the feature panics or hangs must not keep the agent from starting.
-func bootRestriction(ctx context.Context, r restrict.Any, o restrict.Options) (measures int, err error) {
-	scope := supervise.NewScope(r.Names().Table, o.Log)
+// savedRestrictions returns all restrictions, for use without an agent.
+func savedRestrictions(cfg Config) []restrict.Any {
+	all := []restrict.Any{proxyports.New(nil)}
+	for _, f := range cfg.Features {
+		all = append(all, f.New(feature.Node{}).Restrictions...)
+	}
+	return all
+}
+
+// supervised calls a function of a restriction. A saved measure on which the feature panics or hangs must not keep the agent from starting.
+func supervised(ctx context.Context, r restrict.Any, log *slog.Logger, call func(context.Context) (int, error)) (int, error) {
+	scope := supervise.NewScope(r.Names().Table, log)
 	defer scope.Close()
-	return supervise.Call(ctx, scope, supervise.Callback{Name: "Boot", Takes: supervise.Deadline},
-		func(ctx context.Context) (int, error) { return r.Boot(ctx, o.Kernel, o.Dir) })
+	return supervise.Call(ctx, scope, supervise.Callback{Name: "Boot", Takes: supervise.Deadline}, call)
 }
 
 // restrictionLoop returns the loop that enforces a restriction.

@@ -68,6 +68,11 @@ func NewDevices(log *slog.Logger, monitor *links.Monitor, kernels ...Tables) *De
 	return d
 }
 
+// ListDevices returns the devices among the interfaces that a monitor has listed.
+func ListDevices(monitor *links.Monitor) ([]nft.Device, error) {
+	return NewDevices(nil, monitor).list()
+}
+
 // Run passes the devices to the tables whenever they change, until ctx ends. Failed devices are tried again.
 func (d *Devices) Run(ctx context.Context) error {
 	select {

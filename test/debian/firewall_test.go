@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -39,7 +40,8 @@ func TestSlowTheFirewallOpensNoBlock(t *testing.T) {
 	last, current := packLastRelease(t, dist), pack(t, dist, built.Palisade, "1.2.3")
 	for _, release := range []string{"bookworm", "trixie"} {
 		t.Run(release, func(t *testing.T) {
-			w := &firewall{machine: newMachineOf(t, release), flows: &flows{t: t, mesh: (&probe.Probe{Binary: built.Probe, Stderr: os.Stderr}).Mesh()}}
+			mesh := (&probe.Probe{Binary: built.Probe, Stderr: os.Stderr}).Mesh()
+			w := &firewall{machine: newMachineOf(t, release), flows: &flows{t: t, mesh: mesh}}
 			t.Cleanup(func() { _ = w.flows.mesh.Close() })
 			must(t, "cp", last, filepath.Join(w.Root, "var/last.deb"))
 			must(t, "cp", current, filepath.Join(w.Root, "var/current.deb"))
@@ -51,6 +53,7 @@ func TestSlowTheFirewallOpensNoBlock(t *testing.T) {
 			w.adminsFiles()
 			w.withoutPalisade()
 			lossless(t, "beside the firewall", unblocked)
+			w.startsWithoutAgent()
 			w.oldCopy()
 			w.million()
 			w.boots()
@@ -72,7 +75,8 @@ func packLastRelease(t *testing.T, dist string) string {
 		t.Fatal("PALISADE_PREVIOUS must name the program of the last release; make test-long sets it")
 	}
 	source := strings.TrimSpace(must(t, "sh", "-c", `../source-of.sh "$(cat ../previous)"`))
-	online(t, "env", "BINARY="+binary, "VERSION=1.2.2", "DIST="+dist, "COMPRESSION=none", "PACKAGERS=deb", source+"/deploy/debian/build.sh", "amd64")
+	online(t, "env", "BINARY="+binary, "VERSION=1.2.2", "DIST="+dist, "COMPRESSION=none", "PACKAGERS=deb",
+		source+"/deploy/debian/build.sh", "amd64")
 	return filepath.Join(dist, "palisade_1.2.2_amd64.deb")
 }
 
@@ -246,7 +250,7 @@ func (w *firewall) million() {
 	w.palisade("list", "put", "feed", "/var/feed")
 	w.palisade("block", "add", "feed", "--list", "--force", "--wait", "--timeout", "60s")
 	blocked, listed := w.victims, w.flows.start("10.99.1.3", "10.99.2.3")
-	w.victims = append(listed, blocked...)
+	w.victims = slices.Concat(listed, blocked)
 	w.cycleWithEachAgent()
 	w.palisade("unblock", "feed", "--list", "--wait")
 	w.passing(listed)

@@ -118,10 +118,16 @@ func TestSlowABlockedGuestIsManaged(t *testing.T) {
 	silent(t, at)
 	silent = w.unreached
 	expect("undefined", "gone", here, "another")
+	if err := l.KillAgent(t.Context(), here, syscall.SIGTERM); err != nil {
+		t.Fatal(err)
+	}
 	l.virsh(t, here, "create", xml)
-	expect("defined anew", "running", here, "guest1")
 	boots(here)
-	expect("booted", "running", here, "guest1")
+	silent(t, at)
+	if err := l.StartAgent(context.WithoutCancel(t.Context()), here); err != nil {
+		t.Fatal(err)
+	}
+	expect("defined anew while the agent was down", "running", here, "guest1")
 	l.checkLift(t, f, w, victims, b.ID)
 }
 

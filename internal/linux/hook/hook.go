@@ -69,7 +69,7 @@ const (
 // migration to this node can be refused. All other operations return nil, whatever goes wrong: if the hook fails when a guest starts, or
 // when libvirt reconnects to a running guest, libvirt ends the guest.
 func (c Call) Decide(ctx context.Context, stdin io.Reader) error {
-	if c.Operation != "release" && (c.Sub != "begin" || !slices.Contains([]string{"migrate", "prepare"}, c.Operation)) {
+	if c.Operation != "release" && (c.Sub != "begin" || !slices.Contains([]string{"migrate", "prepare", "start"}, c.Operation)) {
 		return nil
 	}
 	xml, err := io.ReadAll(io.LimitReader(stdin, maxXML+1))
@@ -79,6 +79,8 @@ func (c Call) Decide(ctx context.Context, stdin io.Reader) error {
 		c.tell(ctx, cfg, releaseTimeout, xml) // only a hint: the agent would find the change by itself
 	case c.Operation == "prepare":
 		c.tell(ctx, cfg, prepareTimeout, xml)
+	case c.Operation == "start":
+		c.start(ctx, cfg, xml)
 	case err != nil:
 		return fmt.Errorf("can't read the domain's XML: %w", err)
 	case len(xml) > maxXML:

@@ -4,9 +4,11 @@ import (
 	"context"
 	"errors"
 	"io"
+	"log/slog"
 	"net"
 	"os"
 
+	"github.com/palisade/palisade/agent"
 	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/internal/inventory/incus"
 	"github.com/palisade/palisade/internal/linux/hook"
@@ -15,6 +17,7 @@ import (
 // HookCmd has the commands that other programs of the node call.
 type HookCmd struct {
 	Libvirt  HookLibvirtCmd  `cmd:"" help:"Called by libvirt: let a VM migrate here only if this node's kernel has all blocks that apply to it."`
+	Start    HookStartCmd    `cmd:"" hidden:"" help:"Called by libvirt's hook: give a starting VM its saved blocks while the agent is down."`
 	Incus    HookIncusCmd    `cmd:"" hidden:"" help:"Called by systemd: let the agent list the instances of Incus or LXD, and nothing else."`
 	Wait     HookWaitCmd     `cmd:"" hidden:"" help:"Called by systemd: delay the hypervisor at boot until the agent can block VMs."`
 	Nftables HookNftablesCmd `cmd:"" hidden:"" help:"Called by nftables.service: print nft's command as a script that spares Palisade's tables."`
@@ -48,6 +51,21 @@ func (c *HookLibvirtCmd) Run(ctx context.Context, g *cli.Globals) error {
 		return nil
 	}
 	return errors.New(err.Error()) // only the text, so that the exit code is always 1
+}
+
+// HookStartCmd reads the XML of a domain from standard input.
+type HookStartCmd struct {
+	Config string `required:"" placeholder:"FILE" help:"Config file of the agent."`
+}
+
+// Run implements the command.
+func (c *HookStartCmd) Run(ctx context.Context, g *cli.Globals) error {
+	cfg, _ := agent.BootConfig(c.Config, g.Build.Features()...) // a mistake in the config may be why the agent is down
+	domain, err := io.ReadAll(g.Stdin)
+	if err != nil {
+		return err
+	}
+	return agent.StartOffline(ctx, cfg, string(domain), slog.New(slog.NewTextHandler(g.Stderr, nil)))
 }
 
 // HookFirst runs libvirt's hook before the parser of the command line is created, because creating the parser takes longer than the agent's
