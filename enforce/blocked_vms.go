@@ -65,14 +65,14 @@ func (c *Compiler) blockedVM(id string) *BlockedVM {
 }
 
 // Starts returns the change of a kernel's elements for a VM that has got these NICs. Their taps lose what they had under an earlier VM, so
-// the zero BlockedVM frees them.
+// the zero BlockedVM frees them. A fixed tap has had no earlier VM, and keeps its elements: they may be newer than the saved VMs.
 func (b BlockedVM) Starts(nics []fsm.NIC, held map[Element]struct{}) (d Delta) {
-	wanted, taps := map[Element]bool{}, map[string]bool{}
+	wanted, reused := map[Element]bool{}, map[string]bool{}
 	for _, n := range nics {
 		if n.Tap == "" || len(n.Tap) > maxTapBytes {
 			continue
 		}
-		taps[n.Tap] = true
+		reused[n.Tap] = !fsm.FixedTap(n.Tap)
 		for _, treatment := range b.Treatments {
 			terms, known := treatment.Terms()
 			if !known { // a newer build has saved it
@@ -89,7 +89,7 @@ func (b BlockedVM) Starts(nics []fsm.NIC, held map[Element]struct{}) (d Delta) {
 		}
 	}
 	for e := range held {
-		if taps[e.Tap] && !wanted[e] {
+		if reused[e.Tap] && !wanted[e] {
 			d.Remove = append(d.Remove, e)
 		}
 	}

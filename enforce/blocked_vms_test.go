@@ -29,3 +29,9 @@ func TestTheTapsOfAVMThatStartsGetItsSavedTreatments(t *testing.T) {
 		}
 	}
 }
+
+func TestAFixedTapStaysBlockedWithoutTheSavedVMs(t *testing.T) {
+	if d := (BlockedVM{}).Starts([]fsm.NIC{nic(1, "one-5-0")}, map[Element]struct{}{{Tap: "one-5-0"}: {}}); len(d.Remove) > 0 {
+		t.Errorf("it loses %v", d.Remove)
+	}
+}

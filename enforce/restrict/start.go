@@ -1,6 +1,7 @@
 package restrict
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"hash/crc32"
@@ -18,6 +19,7 @@ func (r *Restriction[T]) Start(ctx context.Context, o Options, id string, nics [
 	if err := r.adopt(ctx); err != nil || r.origin == foreign || len(r.record.Measures) == 0 {
 		return err
 	}
+	id = cmp.Or(guestWithFixedTap(r.record.Guests, nics), id)
 	c := &Change{Local: enforce.Local{NICs: enforce.MapOf(map[string][]fsm.NIC{id: nics})}}
 	p := &Plan[T]{Measures: r.record.Measures, Now: o.Now()}
 	p.Links = r.followLinks(p)
@@ -41,6 +43,19 @@ func (r *Restriction[T]) Start(ctx context.Context, o Options, id string, nics [
 		return err
 	}
 	return boot.WriteRestriction(o.Dir, r.def.Table, text)
+}
+
+// guestWithFixedTap returns the saved guest that has a fixed tap of these NICs, or "". On OpenNebula, only that tap identifies a VM.
+func guestWithFixedTap(guests map[string]Guest, nics []fsm.NIC) string {
+	isOwn := func(saved fsm.NIC) bool {
+		return fsm.FixedTap(saved.Tap) && slices.ContainsFunc(nics, func(n fsm.NIC) bool { return n.Tap == saved.Tap })
+	}
+	for id, g := range guests {
+		if slices.ContainsFunc(g.NICs, isOwn) {
+			return id
+		}
+	}
+	return ""
 }
 
 // started returns a saved guest with new NICs. It keeps the cards of its earlier interfaces, whose counters the agent has not read yet.
