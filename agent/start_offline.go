@@ -22,8 +22,8 @@ import (
 	netlinks "github.com/palisade/palisade/internal/node/links"
 )
 
-// StartOffline gives the taps of a libvirt domain that is about to run the blocks that were saved for its VM, and no others. It changes
-// nothing if an agent runs, or if the kernel has no rules of Palisade.
+// StartOffline gives the taps of a libvirt domain that is about to run the blocks that were saved for its VM, and no others. It fails
+// if an agent runs, and changes nothing if the kernel has no rules of Palisade.
 func StartOffline(ctx context.Context, cfg Config, domain string, log *slog.Logger) error {
 	vm, err := libvirt.Starting(domain)
 	if err != nil {
@@ -36,7 +36,7 @@ func StartOffline(ctx context.Context, cfg Config, domain string, log *slog.Logg
 	defer unlock()
 	// An agent opens its socket, and then waits for the lock. So one that has no socket yet can't touch the kernel before we are done.
 	if conn, err := new(net.Dialer).DialContext(ctx, "unix", cfg.API.Socket); err == nil {
-		return conn.Close()
+		return errors.Join(errors.New("an agent has started meanwhile"), conn.Close())
 	}
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
@@ -50,7 +50,7 @@ func StartOffline(ctx context.Context, cfg Config, domain string, log *slog.Logg
 		return ctx.Err()
 	}
 
-	saved, unreadable := boot.ReadVMs(cfg.bootDir()) // without them, the taps are still freed
+	saved, unreadable := boot.ReadVMs(cfg.bootDir()) // without them, reused taps are still freed
 	id := savedID(saved, vm)
 	o := nft.Options{Changes: nft.NewChanges(), Dormancy: cfg.passiveFiles(), Logger: log}
 	err = errors.Join(unreadable, startBlocks(ctx, o, monitor, saved[id], vm.NICs))
