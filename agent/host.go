@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/palisade/palisade/agent/enforcing"
 	"github.com/palisade/palisade/agent/guests"
@@ -31,6 +32,31 @@ type kernelTables struct {
 	passive  *passive.Switch
 	ofLinks  *nft.Tables // those tables of features that are never dormant
 	declared *nft.Tables // tables that features declare
+}
+
+// lockRulesAtStop keeps libvirt's hook waiting from the end of the API until the agent has stopped. Without the socket, the hook would
+// write rules, and the agent would take that for damage and undo it.
+func (w *wiring) lockRulesAtStop() {
+	const patience = 2 * time.Second // while the socket is open, others hold the lock only for a moment
+	lock := new(heldLock)
+	w.plan.closeLater(lock)
+	w.plan.add(stageLock, "lock", func(ctx context.Context) error {
+		<-ctx.Done()
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), patience)
+		defer cancel()
+		lock.unlock, _ = datadir.LockRules(ctx, w.cfg.DataDir) // the agent must stop in any case
+		return nil
+	})
+}
+
+// heldLock releases a lock, if it was taken, when it is closed.
+type heldLock struct{ unlock func() }
+
+func (l *heldLock) Close() error {
+	if l.unlock != nil {
+		l.unlock()
+	}
+	return nil
 }
 
 // openTables connects to the tables. If the kernel has no rules, it loads the saved ones. held describes the rules that the kernel has

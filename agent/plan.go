@@ -17,6 +17,7 @@ const (
 	stageCluster        // takes part in raft and receives new log entries
 	stageFleet          // needs the fleet
 	stageAPI
+	stageLock // is stopped first, before the API closes its socket
 	stages
 )
 

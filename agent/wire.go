@@ -73,6 +73,7 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 		return nil, err
 	}
 	hooks.held = held.Index
+	w.lockRulesAtStop()
 	h, err := w.newHost(ctx, t, held)
 	if err != nil {
 		return nil, err

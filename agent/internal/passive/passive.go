@@ -53,8 +53,8 @@ func (s *Switch) caughtUp() bool {
 	}
 }
 
-// wanted returns why and whether the node should be passive. An outdated state must not end watch-only mode, so datadir.WatchOnlyMark counts until the
-// state has caught up.
+// wanted returns why and whether the node should be passive. An outdated state must not end watch-only mode, so datadir.WatchOnlyMark
+// counts until the state has caught up.
 func (s *Switch) wanted() (p fsm.Passive, is bool) {
 	if since, bypassed := s.Files.since(datadir.BypassMark); bypassed {
 		return fsm.Passive{Bypass: true, Since: since}, true
