@@ -35,6 +35,7 @@ func (s *scene) testLifecycle(t *testing.T) {
 		s.action("cold migration", "VERIFY_RESIZE", func() error { return servers.Migrate(ctx, s.admin.compute, id).Err }),
 		s.action("confirm the migration", "ACTIVE", func() error { return servers.ConfirmResize(ctx, nova, id).Err }),
 		{Name: "live migration to a node without its agent", Node: "node2", Do: func(t *testing.T) {
+			s.nodes[1].must(t, "sed", "-i", `/^hook_timeout/a hook_strict = false`, "/etc/palisade/palisade.toml")
 			s.nodes[1].withoutAgent(t, func() { s.target.moveTo(t, "node2") })
 		}},
 		s.action("shelve", "SHELVED_OFFLOADED", func() error { return servers.Shelve(ctx, nova, id).Err }),
