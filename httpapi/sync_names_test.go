@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
@@ -218,6 +219,7 @@ func TestSyncsAtOnceTakeEffectOneAfterTheOther(t *testing.T) {
 // More blocks than one object can describe, and then fewer again.
 func TestSyncRemembersManyLines(t *testing.T) {
 	s := newSyncing(t)
+	s.f.Apply(shared.BillingRates.Put(api.BillingLimit, shared.BillingRate{AccountsPerHour: 9999}, nil))
 	var lines []string
 	for i := range 3000 {
 		lines = append(lines, fmt.Sprintf("198.18.%d.%d", i>>8, i&255))

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // syncing sends lists for the reason unpaid as the actor token:staff, and reads the answers.
@@ -100,6 +101,7 @@ func TestSync(t *testing.T) {
 // The log refuses entries of more than 4 MiB, so long notes need several entries.
 func TestSyncWithALongNote(t *testing.T) {
 	s := newSyncing(t)
+	s.f.Apply(shared.BillingRates.Put(api.BillingLimit, shared.BillingRate{AccountsPerHour: 9999}, nil))
 	var lines []string
 	for i := range 1500 {
 		lines = append(lines, fmt.Sprintf("198.18.%d.%d", i>>8, i&255))

@@ -24,13 +24,13 @@ type limitInput struct {
 
 func routes() []api.Route {
 	return []api.Route{
-		api.Get(path, "billing-limit", "Show how many accounts a caller with the role billing may block within an hour", fsm.ScopeViewer,
+		api.Get(path, "billing-limit", "Show how many accounts a billing system may block within an hour", fsm.ScopeViewer,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) {
 				return &output{Body: api.BillingRateOf(f.View())}, nil
 			}),
 		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: path, ID: "put-billing-limit", Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
-			Summary: "Set how many accounts a caller with the role billing may block within an hour",
+			Summary: "Set how many accounts a billing system may block within an hour",
 		}, func(ctx context.Context, f api.Fleet, in *limitInput) (*output, error) {
 			op := shared.BillingRates.Put(api.BillingLimit, shared.BillingRate(in.Body), nil)
 			if _, err := f.Propose(ctx, in.WriteInput, op, api.Fields{}); err != nil {
@@ -42,7 +42,7 @@ func routes() []api.Route {
 }
 
 type commands struct {
-	Limit limitCmd `cmd:"" help:"Show or set how many accounts a caller with the role billing may block within an hour."`
+	Limit limitCmd `cmd:"" help:"Show or set how many accounts a billing system may block within an hour."`
 }
 
 type limitCmd struct {

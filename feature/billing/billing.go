@@ -1,9 +1,10 @@
-// Package billing limits how many accounts a caller with the scope billing can block within an hour. It warns when a caller has reached the
-// limit, because the caller's token may be stolen. The API counts and refuses, see api.BillingRateOf. It also reports syncs that have
+// Package billing sets how many accounts a billing system can block within an hour, and reports those that have reached this limit: their
+// query may be wrong, or their token stolen. The API counts and refuses, see api.BillingRateOf. The package also reports syncs that have
 // refused lines or stopped, because nobody reads the output of a cron job. And it gives VMs the addresses of their services.
 package billing
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"maps"
@@ -54,9 +55,15 @@ func parts(n feature.Node) feature.Parts {
 		}}, servicesLoop, addressesLoop},
 		Problems: append([]feature.Problem{{
 			Code: "billing_limit", Severity: fsm.Warning,
-			Advice: "If these blocks are intended, raise the limit with palisade account limit. " +
-				"If not, its token is stolen: delete it, and lift what it has blocked.",
-			Look: func(time.Time) string { text, _ := reached.Load().(string); return text },
+			Advice: "If these blocks are intended, run palisade billing admit, or raise the limit with palisade account limit. " +
+				"If not, correct the query; or, if its token is stolen, delete that and lift what it has blocked.",
+			Look: func(time.Time) string {
+				if !leads.Load() {
+					return ""
+				}
+				text, _ := reached.Load().(string)
+				return cmp.Or(stoppedByLimit(n.View()), text)
+			},
 		}, {
 			Code: "sync_refused", Severity: fsm.Warning,
 			Advice: "A customer who has paid may still be blocked, or the reverse. Correct the refused lines, and run the sync again.",
@@ -77,7 +84,7 @@ func parts(n feature.Node) feature.Parts {
 				return stoppedSyncs(n.View(), now)
 			},
 		}, addressProblem}, serviceProblems...),
-		Routes:   slices.Concat(routes(), syncRoutes(), serviceRoutes(), accountRoutes()),
+		Routes:   slices.Concat(routes(), syncRoutes(), serviceRoutes(), accountRoutes(), admitRoutes()),
 		VMDetail: api.Detail(detail),
 	}
 }

@@ -70,7 +70,7 @@ func (b *bed) want(status int, says, method, path, token, body string) {
 func TestAStolenTokenDoesNotCutOffEverybody(t *testing.T) {
 	b := newBed(t, 9, nil)
 	root := apitest.Tokens()["root"]
-	b.want(200, `{"accounts_per_hour":100}`, "GET", path, root, "")
+	b.want(200, `{"accounts_per_hour":5}`, "GET", path, root, "")
 	b.want(403, "", "PUT", path, "shop-token", `{"accounts_per_hour":1000}`)
 	b.want(200, "", "PUT", path, root, `{"accounts_per_hour":3}`)
 	block := func(target string) string { return `{"target":` + target + `,"reason":"unpaid"}` }

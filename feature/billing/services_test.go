@@ -23,7 +23,7 @@ import (
 func newShop(t testing.TB) *bed {
 	t.Helper()
 	b := &bed{t: t, f: apitest.NewUpgraded(t, fsm.Format), now: time.Now()}
-	s, err := httpapi.New(api.Options{Backend: b.f, Routes: slices.Concat(syncRoutes(), serviceRoutes(), accountRoutes()),
+	s, err := httpapi.New(api.Options{Backend: b.f, Routes: slices.Concat(syncRoutes(), serviceRoutes(), accountRoutes(), admitRoutes()),
 		Now: func() time.Time { return b.now }})
 	if err != nil {
 		t.Fatal(err)
@@ -303,7 +303,9 @@ func TestReportsKeepTheLimitsOfAToken(t *testing.T) {
 	b.f.Apply(shared.BillingRates.Put(api.BillingLimit, shared.BillingRate{AccountsPerHour: 1}, nil))
 	b.f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "c"}, Reason: fsm.ReasonUnpaid}) // by staff
 	b.cron("1/a/suspended", "2/b/suspended", "3/c/active")
-	b.expect("a c", "palisade account limit")
+	b.expect("c", "")
+	b.cron("1/a/suspended", "2/b/active", "3/c/active")
+	b.expect("a c", "")
 }
 
 func TestBlocksOfAnOlderModuleSurviveAnEmptyReport(t *testing.T) {

@@ -23,6 +23,7 @@ type billingSync struct {
 	LastRun       time.Time `json:"last_run,omitzero" doc:"When it last ran. For a list of debtors, this can be up to 15 minutes early"`
 	Due           time.Time `json:"due,omitzero" doc:"When it counts as stopped unless it runs again; missing if it is not regular"`
 	Problem       string    `json:"problem,omitempty" doc:"What its last run has refused"`
+	Stopped       int       `json:"stopped,omitempty" doc:"The hourly limit has stopped a run that would have blocked this many accounts"`
 	SharesClients bool      `json:"shares_clients,omitempty" doc:"It shares accounts with the other billing systems that have this setting"`
 	TrustsNames   bool      `json:"trusts_names,omitempty" doc:"It may set owners and addresses of VMs that it matches by name"`
 }
@@ -55,9 +56,10 @@ func syncsOf(v *fsm.View) []billingSync {
 	all := []billingSync{}
 	for run := range syncstate.Runs(v) {
 		last := slices.MaxFunc([]time.Time{run.Schedule.Last(), run.ReceivedAt}, time.Time.Compare)
+		problems := slices.DeleteFunc([]string{describeStop(&run), run.Refusal}, func(text string) bool { return text == "" })
 		all = append(all, billingSync{
-			Actor: run.Actor, Reason: run.Reason, LastRun: last, Due: run.Schedule.Due(), Problem: run.Refusal, SharesClients: run.SharesClients,
-			TrustsNames: run.TrustsNames,
+			Actor: run.Actor, Reason: run.Reason, LastRun: last, Due: run.Schedule.Due(), Problem: strings.Join(problems, "; "),
+			Stopped: run.Limit.Stopped, SharesClients: run.SharesClients, TrustsNames: run.TrustsNames,
 		})
 	}
 	return all

@@ -4,22 +4,24 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
-// Somebody who has stolen a token of the scope billing could cut off every customer. So there is a limit for the number of accounts that a
-// caller with that scope can block within an hour.
+// A wrong query, or somebody who has stolen a token of the scope billing, could cut off every customer. So there is a limit for the number
+// of accounts that a sync for the reason unpaid, or a caller with that scope, can block within an hour.
 
 // BillingLimit is the id of the object in shared.BillingRates that has the limit which an administrator has set.
 const BillingLimit = "limit"
 
 // BillingRate limits how many accounts one billing system may block in an hour.
 type BillingRate struct {
-	AccountsPerHour int `json:"accounts_per_hour" minimum:"1" maximum:"1000000" doc:"How many accounts one caller with the role billing may block within an hour. By default a quarter of the accounts that have VMs, but at least 100"`
+	AccountsPerHour int `json:"accounts_per_hour" minimum:"1" maximum:"1000000" doc:"How many accounts one billing system may block within an hour. By default a quarter of the accounts that have VMs, but at least 5"`
 }
 
 // BillingRateOf returns the limit that is in force.
@@ -27,7 +29,7 @@ func BillingRateOf(v *fsm.View) BillingRate {
 	if rate, _ := shared.BillingRates.Get(v, BillingLimit); rate.AccountsPerHour > 0 {
 		return BillingRate(rate)
 	}
-	const least, part = 100, 4
+	const least, part = 5, 4
 	accounts := map[string]bool{}
 	for vm := range v.VMs("") {
 		if !vm.Archived() {
@@ -37,11 +39,12 @@ func BillingRateOf(v *fsm.View) BillingRate {
 	return BillingRate{max(least, len(accounts)/part)}
 }
 
-// billingHour is the time in which the blocks of a caller with the scope billing count together.
+// billingHour is the time in which the blocks of a billing system count together.
 const billingHour = time.Hour
 
-// BlockedByBilling returns, for each caller, the accounts that it has blocked with the reason unpaid in the last hour. former maps VMs
-// that changed hands in that hour to their earlier owners; see Past.FormerOwners.
+// BlockedByBilling returns, for each caller, the accounts that it has blocked with the reason unpaid in the last hour, and that are still
+// blocked. Blocks that an admin has admitted do not count. former maps VMs that changed hands in that hour to their earlier owners; see
+// Past.FormerOwners.
 func BlockedByBilling(v *fsm.View, former map[string]string, now time.Time) map[string]map[string]bool {
 	out := map[string]map[string]bool{}
 	add := func(actor string, accounts map[string]bool) {
@@ -50,11 +53,17 @@ func BlockedByBilling(v *fsm.View, former map[string]string, now time.Time) map[
 		}
 		maps.Copy(out[actor], accounts)
 	}
+	admittedUntil := map[string]time.Time{}
+	for run := range syncstate.Runs(v) {
+		if run.Reason == fsm.ReasonUnpaid {
+			admittedUntil[run.Actor] = run.Limit.CountedAfter
+		}
+	}
 	for b := range v.BlocksBefore("") {
 		if now.Sub(b.CreatedAt) >= billingHour {
 			break
 		}
-		if Billable(b) {
+		if b.Reason == fsm.ReasonUnpaid && !b.State.Over() && b.CreatedAt.After(admittedUntil[b.Actor]) {
 			add(b.Actor, accountsOf(v, former, b.Target))
 		}
 	}
@@ -71,24 +80,42 @@ func BlockedByBilling(v *fsm.View, former map[string]string, now time.Time) map[
 }
 
 // accountsOf returns the accounts that a block cuts off. A VM counts for its former owner, because somebody could give the VMs of many
-// accounts to one, and block that. A VM without an owner counts as an account of its own.
+// accounts to one, and block that. A VM without an owner, and an address without a VM, count as accounts of their own.
 func accountsOf(v *fsm.View, former map[string]string, t fsm.Target) map[string]bool {
 	accounts := map[string]bool{}
+	vms := v.Targeted(t)
 	if t.Account != "" {
 		accounts[t.Account] = true
-	} else if vm, refused := v.ResolveVM("vm", t.VM); refused == nil {
-		t.VM = vm.ID
-	} else {
-		accounts["VM "+t.VM] = true
+	} else if vm, refused := v.ResolveVM("vm", t.VM); t.VM != "" && refused == nil {
+		vms = slices.Values([]*fsm.VM{vm}) // also if it is off
 	}
-	for vm := range v.Targeted(t) {
+	for vm := range vms {
 		owner, changed := former[vm.ID]
 		if !changed {
 			owner = vm.Owner
 		}
 		accounts[cmp.Or(owner, "VM "+vm.ID)] = true
 	}
+	if len(accounts) == 0 {
+		accounts[t.String()] = true
+	}
 	return accounts
+}
+
+// isUnpaidAlready reports whether a target, or the account of a VM, is cut off for the reason unpaid. Another such block harms nobody.
+func isUnpaidAlready(v *fsm.View, t fsm.Target) bool {
+	targets := []fsm.Target{t}
+	if vm, known := v.VM(t.VM); known && vm.Owner != "" {
+		targets = append(targets, fsm.Target{Account: vm.Owner})
+	}
+	for _, target := range targets {
+		for b := range v.OpenOn(target) {
+			if b.Reason == fsm.ReasonUnpaid && b.State == fsm.BlockActive && b.CutsOff() && len(b.Exceptions()) == 0 {
+				return true
+			}
+		}
+	}
+	return false
 }
 
 // blockedBy returns the accounts that an actor has blocked in the last hour. Callers add those of the request.
@@ -103,22 +130,53 @@ func (p *MistakeCheck) blockedBy(actor string) map[string]bool {
 	return p.accounts[actor]
 }
 
+// LimitUse says how new blocks relate to the hourly limit. All figures count accounts.
+type LimitUse struct {
+	Blocked int // by the caller within the last hour
+	More    int // that the new blocks would cut off
+	Limit   int
+}
+
+// Exceeded reports whether the new blocks are more than the limit allows.
+func (u LimitUse) Exceeded() bool { return u.More > 0 && u.Blocked+u.More > u.Limit }
+
+// UseOfLimit returns what it would mean for the caller's hourly limit to block some targets for the reason unpaid.
+func (p *MistakeCheck) UseOfLimit(targets []fsm.Target) LimitUse {
+	use, _ := p.useOfLimit(targets)
+	return use
+}
+
+func (p *MistakeCheck) useOfLimit(targets []fsm.Target) (use LimitUse, more map[string]bool) {
+	blocked, more := p.blockedBy(p.caller.Actor), map[string]bool{}
+	for _, t := range targets {
+		if !isUnpaidAlready(p.view, p.resolve(t)) {
+			maps.Copy(more, accountsOf(p.view, p.former, t))
+		}
+	}
+	maps.DeleteFunc(more, func(account string, _ bool) bool { return blocked[account] })
+	return LimitUse{Blocked: len(blocked), More: len(more), Limit: p.maxAccounts}, more
+}
+
+// WithoutHourlyLimit is for a request that is stopped as a whole, and so asks UseOfLimit once for all its blocks.
+func (p *MistakeCheck) WithoutHourlyLimit() *MistakeCheck {
+	p.withoutHourlyLimit = true
+	return p
+}
+
 // exceedsRate returns a refusal if a caller with the scope billing would block more accounts than allowed. The blocks of one request count
 // together.
 func (p *MistakeCheck) exceedsRate(add fsm.AddBlock) *fsm.Error {
-	if p.caller.Scope != fsm.ScopeBilling {
+	if p.caller.Scope != fsm.ScopeBilling || p.withoutHourlyLimit {
 		return nil
 	}
-	accounts := p.blockedBy(p.caller.Actor)
-	more := accountsOf(p.view, p.former, add.Target)
-	maps.DeleteFunc(more, func(account string, _ bool) bool { return accounts[account] })
-	if len(more) > 0 && len(accounts)+len(more) > p.maxAccounts {
-		p.facts = &wire.Facts{Accounts: len(accounts)}
+	use, more := p.useOfLimit([]fsm.Target{add.Target})
+	if use.Exceeded() {
+		p.facts = &wire.Facts{Accounts: use.Blocked}
 		return &fsm.Error{Code: fsm.CodeTooMany, Field: "target", Detail: fmt.Sprintf(
 			"%s has blocked %d accounts within an hour, and this would cut off %d more, which is not allowed; "+
-				"an admin can allow more: palisade account limit NUMBER", p.caller.Actor, len(accounts), len(more))}
+				"an admin can allow more: palisade account limit NUMBER", p.caller.Actor, use.Blocked, use.More)}
 	}
-	maps.Copy(accounts, more)
+	maps.Copy(p.blockedBy(p.caller.Actor), more)
 	return nil
 }
 

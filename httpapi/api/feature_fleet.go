@@ -54,6 +54,9 @@ func (f Fleet) View() *fsm.View { return f.s.Opts.Backend.View() }
 // Audit returns the audit on this node. Not every scope may read all of it.
 func (f Fleet) Audit() Audit { return f.s.Opts.Audit }
 
+// Now returns the time by which the API decides.
+func (f Fleet) Now() time.Time { return f.s.Now() }
+
 // ResolveVM returns the VM with this id or unique name. The error names the parameter and can be returned to the caller as it is.
 func (f Fleet) ResolveVM(parameter, ref string) (*fsm.VM, error) {
 	vm, refused := f.View().ResolveVM(parameter, ref)

@@ -32,6 +32,8 @@ type MistakeCheck struct {
 	wideLists   map[string][]string // results of tooWide by list, because a bulk request may have thousands of blocks on one
 	// facts has the facts of the last refusal, nil if it has none.
 	facts *wire.Facts
+
+	withoutHourlyLimit bool
 }
 
 // NewMistakeCheck returns a check for the ops of one request.

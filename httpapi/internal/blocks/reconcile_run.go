@@ -22,6 +22,7 @@ type reconcileRun struct {
 	syncRun
 	report services.Report
 	plan   *services.Plan
+	stop   *limitStop // of the last plan
 
 	ownerRounds int  // how many plans have changed owners
 	archived    bool // the request has added its share of unseen VMs to the archive
@@ -78,6 +79,9 @@ func (r *reconcileRun) applyReport(changes *syncPlan) error {
 		return err
 	}
 	if err := r.commit(changes); err != nil {
+		return err
+	}
+	if err := r.recordLimit(changes, r.report.Complete && !r.plan.Outdated); err != nil {
 		return err
 	}
 	if lines := state.Remember(changes.lines); len(lines) > 0 {
@@ -145,12 +149,20 @@ func (r *reconcileRun) planBlocks(changes *syncPlan) {
 		unwanted = append(unwanted, d.Blocks...)
 	}
 	r.tryChanges(changes.view, changes.elements)
+	r.applyLimit(changes)
+	r.stop = changes.stop
+	var stopped []string
 	for _, e := range changes.elements {
-		if e.problem != nil {
-			result := &r.plan.Results[e.line-1]
-			result.Problem, result.Urgent = e.problem.Detail, true
+		if e.problem == nil {
+			continue
+		}
+		result := &r.plan.Results[e.line-1]
+		result.Problem, result.Urgent = e.problem.Detail, true
+		if r.stop.refuses(&e) {
+			result.Problem, stopped = stoppedByLimit, append(stopped, result.ID)
 		}
 	}
+	r.plan.LeaveAsStored(changes.state, stopped) // a wrong query must not make payers look like debtors
 	for _, b := range unwanted {
 		if !changes.stays[b.ID] && !changes.refused(b.Target) {
 			delete(changes.lines, b.ID)
@@ -174,7 +186,7 @@ func (r *reconcileRun) storeServices(state *syncstate.State) error {
 	}
 	problems := slices.Clone(r.plan.Warnings)
 	for _, s := range r.plan.Results {
-		if s.Urgent {
+		if s.Urgent && s.Problem != stoppedByLimit { // that has a problem of its own in status
 			problems = append(problems, "service "+cmp.Or(s.ID, "without an id")+": "+s.Problem)
 		}
 	}
@@ -189,6 +201,9 @@ func (r *reconcileRun) result() services.ReconcileResult {
 		r.out.Results[0].Block.Restriction = r.s.leftBy(r.ctx, r.changed[0], nil, r.out.StillBlocked)
 	}
 	out := services.ReconcileResult{SyncResult: r.out, Missing: r.plan.Missing, Warnings: r.plan.Warnings}
+	if r.stop != nil {
+		out.Warnings = slices.Insert(out.Warnings, 0, r.stop.first.Detail)
+	}
 	out.AcceptsAddresses, out.TrustsNames = true, r.trustsNames
 	if r.report.Table != nil {
 		out.Vanished, out.IgnoredColumns = r.plan.Vanished, r.report.Table.IgnoredColumns

@@ -38,6 +38,7 @@ type syncPlan struct {
 	holding  int // blocks that the sync has now; those on VMs that are gone do not count
 	// elements are the changes and the refused lines.
 	elements []element
+	stop     *limitStop // nil unless the hourly limit has stopped the new blocks
 }
 
 // read plans what the lines of a list need. It returns why the whole list is refused, nil if it is not.

@@ -36,6 +36,8 @@ type syncRun struct {
 	out     wire.SyncResult
 	index   uint64       // of the state that the answer describes
 	changed []*fsm.Block // blocks that were added, changed or lifted, in this order
+	// admitted is true if an attempt has exceeded the hourly limit with an admin's consent.
+	admitted bool
 }
 
 // run plans and commits the changes. Each write is refused if another sync has written since the plan, so concurrent syncs take effect one
@@ -83,6 +85,7 @@ func (r *syncRun) applyList(plan *syncPlan) error {
 	refusal := plan.read(r.body, r.s.newSyncNames(v, r.in), r.s.Opts.Past)
 	if refusal == nil {
 		r.tryChanges(v, plan.elements)
+		r.applyLimit(plan)
 		plan.lift()
 		if refusal = plan.broken(); refusal != nil {
 			plan.kept, plan.elements = 0, slices.DeleteFunc(plan.elements, func(e element) bool { return e.problem == nil })
@@ -99,9 +102,12 @@ func (r *syncRun) applyList(plan *syncPlan) error {
 	if err := r.commit(plan); err != nil {
 		return err
 	}
-	refused := r.addRefused(plan.elements)
+	refused := r.addRefused(plan)
 	if r.in.DryRun {
 		return nil
+	}
+	if err := r.recordLimit(plan, true); err != nil {
+		return err
 	}
 	// If another sync has come between, it has taken over the new blocks, see syncstate.State.Own.
 	if err := r.record(state, state.Remember(plan.lines), refused); err != nil && !errors.Is(err, errOvertaken) {
@@ -127,7 +133,7 @@ func (r *syncRun) view() (*fsm.View, error) {
 // tryChanges finds out which new and changed blocks would be refused, before anything that they replace is lifted.
 func (r *syncRun) tryChanges(v *fsm.View, elements []element) {
 	var changes []*element
-	mistakes := r.s.NewMistakeCheck(r.ctx, v)
+	mistakes := r.s.NewMistakeCheck(r.ctx, v).WithoutHourlyLimit()
 	for i := range elements {
 		e := &elements[i]
 		if add, adds := e.op.(fsm.AddBlock); adds {
@@ -254,16 +260,20 @@ func (r *syncRun) write(state *syncstate.State, ops []fsm.Op) ([]fsm.Result, err
 	return res.Items[1:], nil
 }
 
-// addRefused puts the refused lines before the changes in the answer. It returns a text about them, "" if there are none.
-func (r *syncRun) addRefused(elements []element) string {
-	var refused []wire.BulkResult
-	for _, e := range elements {
-		if e.problem != nil {
-			outcome := wire.Outcome{Status: e.problem.Status, Problem: e.problem}
-			refused = append(refused, wire.BulkResult{Index: e.index, Line: e.line, Outcome: outcome})
+// addRefused puts the refused lines before the changes in the answer. It returns a text about them, "" if there are none. The text leaves
+// out those that the hourly limit has stopped, which have a problem of their own in status.
+func (r *syncRun) addRefused(plan *syncPlan) string {
+	var all, refused []wire.BulkResult
+	for _, e := range plan.elements {
+		if e.problem == nil {
+			continue
+		}
+		result := wire.BulkResult{Index: e.index, Line: e.line, Outcome: wire.Outcome{Status: e.problem.Status, Problem: e.problem}}
+		if all = append(all, result); !plan.stop.refuses(&e) {
+			refused = append(refused, result)
 		}
 	}
-	r.out.Refused, r.out.Results = len(refused), slices.Insert(r.out.Results, 0, refused...)
+	r.out.Refused, r.out.Results = len(all), slices.Insert(r.out.Results, 0, all...)
 	switch len(refused) {
 	case 0:
 		return ""

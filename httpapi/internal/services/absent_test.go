@@ -75,9 +75,6 @@ func TestWhichGoneVMsMayBeOff(t *testing.T) {
 	rule(t, "not one that was replaced",
 		create(domainA), cron(line("1 ann", domainA, "suspended")), remove(domainA), create(domainB),
 		succession(domainA, shared.Followed, domainB), cron(line("1 ann", domainA, "suspended")), wantBlocked(domainB))
-	rule(t, "running debtors come first",
-		create("vm-a", "vm-b"), remove("vm-a"), cron("1 ann vm-a suspended", "2 bob vm-b suspended"),
-		want("the first debtor", "vm-b", func(f *testFleet) string { return f.plan.Debtors[0].VM }))
 }
 
 func TestTheNameOfAVMThatIsOff(t *testing.T) {

@@ -54,21 +54,11 @@ func (p *planner) decideBlocks() {
 
 // findDebtors adds the VMs to block to the plan, and returns their positions in it.
 func (p *planner) findDebtors(paid, awaited map[string]bool) map[string]int {
-	var present, off []*service
-	for _, s := range p.services {
-		switch {
-		case !s.current || s.vm == nil || s.State != syncstate.Suspended:
-		case p.mayBeOff(s.vm):
-			if _, mayBePaid := awaited[s.vm.ID]; !mayBePaid && s.counts() {
-				off = append(off, s)
-			}
-		case s.vm.State == fsm.VMGone:
-		case s.Match == syncstate.Bound, s.Match == syncstate.Shared, s.provisional, s.Claim != "":
-			present = append(present, s)
-		}
-	}
 	positions := map[string]int{}
-	for _, s := range append(present, off...) { // if the hourly limit refuses some blocks, those of running VMs matter more
+	for _, s := range p.services {
+		if !p.owes(s, awaited) {
+			continue
+		}
 		if _, listed := positions[s.vm.ID]; listed || paid[s.vm.ID] {
 			continue
 		}
@@ -80,6 +70,20 @@ func (p *planner) findDebtors(paid, awaited map[string]bool) map[string]int {
 		p.plan.Debtors = append(p.plan.Debtors, d)
 	}
 	return positions
+}
+
+// owes reports whether a service asks for a block of its VM.
+func (p *planner) owes(s *service, awaited map[string]bool) bool {
+	switch {
+	case !s.current || s.vm == nil || s.State != syncstate.Suspended:
+		return false
+	case p.mayBeOff(s.vm):
+		_, mayBePaid := awaited[s.vm.ID]
+		return !mayBePaid && s.counts()
+	case s.vm.State == fsm.VMGone:
+		return false
+	}
+	return s.Match == syncstate.Bound || s.Match == syncstate.Shared || s.provisional || s.Claim != ""
 }
 
 func (p *planner) findReferences() references {

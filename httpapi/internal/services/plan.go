@@ -55,6 +55,16 @@ type Plan struct {
 	Outdated  bool // a newer complete report has arrived before this one
 }
 
+// LeaveAsStored removes the changes of some services from the plan.
+func (p *Plan) LeaveAsStored(state *syncstate.State, ids []string) {
+	keys := map[string]bool{}
+	for _, id := range ids {
+		keys[state.ServiceKey(id)] = true
+	}
+	concerns := func(op fsm.Op) bool { put, puts := op.(fsm.PutObject); return puts && keys[put.ID] }
+	p.Store, p.Deferred = slices.DeleteFunc(p.Store, concerns), slices.DeleteFunc(p.Deferred, concerns)
+}
+
 // Debtor is a VM that must be blocked.
 type Debtor struct {
 	Result     int // index in Plan.Results

@@ -195,7 +195,7 @@ func (s *State) Services() iter.Seq2[*fsm.Object, Service] { return s.ServicesAf
 
 // ServicesAfter is Services, but begins after the id of an object.
 func (s *State) ServicesAfter(id string) iter.Seq2[*fsm.Object, Service] {
-	prefix := s.serviceKey("")
+	prefix := s.ServiceKey("")
 	return kindService.Each(func(yield func(*fsm.Object) bool) {
 		for o := range kindService.Objects(s.view) {
 			if o.ID > id && strings.HasPrefix(o.ID, prefix) && !yield(o) {
@@ -206,20 +206,21 @@ func (s *State) ServicesAfter(id string) iter.Seq2[*fsm.Object, Service] {
 }
 
 // Service returns one stored service of this sync's billing system.
-func (s *State) Service(id string) (Service, bool) { return kindService.Get(s.view, s.serviceKey(id)) }
+func (s *State) Service(id string) (Service, bool) { return kindService.Get(s.view, s.ServiceKey(id)) }
 
 // RoomForServices returns how many more services the fleet can store.
 func (s *State) RoomForServices() int { return MaxServices - kindService.Count(s.view) }
 
 // PutService returns the op that stores a service. The op is refused if the stored service has changed meanwhile.
 func (s *State) PutService(service Service) fsm.PutObject {
-	old, _ := kindService.Object(s.view, s.serviceKey(service.ID))
-	return kindService.Put(s.serviceKey(service.ID), service, old)
+	old, _ := kindService.Object(s.view, s.ServiceKey(service.ID))
+	return kindService.Put(s.ServiceKey(service.ID), service, old)
 }
 
 // DeleteService returns the op that deletes a service.
 func (s *State) DeleteService(id string) fsm.DeleteObject {
-	return kindService.Delete(s.serviceKey(id), 0)
+	return kindService.Delete(s.ServiceKey(id), 0)
 }
 
-func (s *State) serviceKey(id string) string { return s.id + ":" + id }
+// ServiceKey returns the id of the object that stores a service.
+func (s *State) ServiceKey(id string) string { return s.id + ":" + id }

@@ -21,11 +21,12 @@
   const refresh = { since: () => fleet.rev.objects, everyMs: 60_000 }; // a sync becomes overdue without an event
   const live = new Live((signal) => get<BillingSyncs>('/v1/billing/syncs', undefined, { signal }), refresh);
   const syncs = $derived(live.value?.items ?? []);
-  let chosen = $state.raw<{ sync: BillingSync; action: 'forget' | 'share' | 'separate' } | null>(null);
+  let chosen = $state.raw<{ sync: BillingSync; action: 'admit' | 'forget' | 'share' | 'separate' } | null>(null);
   async function run(key: string) {
     const { sync, action } = chosen!;
     if (action === 'forget')
       await send('DELETE', '/v1/billing/syncs', undefined, { key, query: { actor: sync.actor, reason: sync.reason } });
+    else if (action === 'admit') await send('POST', '/v1/billing/admissions', { actor: sync.actor }, { key });
     else await send('PUT', '/v1/billing/shared-clients', { actor: sync.actor, shared: action === 'share' }, { key });
     live.soon();
     onchange();
@@ -59,6 +60,9 @@
               </span>
             </td>
             <td class="actions">
+              {#if sync.stopped}
+                <Do look="small" scope="admin" onclick={() => (chosen = { sync, action: 'admit' })}>{texts.admit.button}</Do>
+              {/if}
               {#if sync.reason === 'unpaid' && (syncs.length > 1 || sync.shares_clients)}
                 <Do look="small" scope="admin" onclick={() => (chosen = { sync, action })}>{texts[action].button}</Do>
               {/if}
@@ -77,8 +81,11 @@
   <Ask
     title="{button}: {visible(who(chosen.sync.actor), 40)}"
     word={button}
-    danger={chosen.action === 'forget'}
+    danger={chosen.action === 'forget' || chosen.action === 'admit'}
     {run}
-    onclose={() => (chosen = null)}><p>{about}</p></Ask
+    onclose={() => (chosen = null)}
   >
+    {#if chosen.action === 'admit'}<p>{texts.wouldBlock(chosen.sync.stopped ?? 0)}</p>{/if}
+    <p>{about}</p>
+  </Ask>
 {/if}

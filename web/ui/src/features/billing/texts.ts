@@ -9,6 +9,8 @@ const en = {
   ok: 'OK',
   noSyncs: 'No billing system has reported yet',
   noSyncsAbout: 'Create a token with the role billing under Settings. Your billing system’s module needs it, and the file below.',
+  admit: { button: 'Admit', about: 'Its next report may block them, once. First check in billing that they are all in debt.' },
+  wouldBlock: (n: number) => `Accounts that the stopped report would cut off: ${n}.`,
   forget: {
     button: 'Forget',
     about: 'This deletes its schedule, its problems and all its services with their bindings to VMs. Its blocks and its token stay.',
@@ -46,7 +48,7 @@ const en = {
   rebindEnded: 'This detaches the ended service, so that its VM is no longer reported as unbilled.',
   rebindSuspended: 'The service is suspended, so that VM will be blocked.',
   detached: (id: string) => `Service ${id} is detached from its VM.`,
-  limit: { title: 'Suspension limit', about: 'This limits the damage from a faulty or stolen billing token.' },
+  limit: { title: 'Suspension limit', about: 'This limits the damage from a wrong query or a stolen billing token.' },
   perHour: 'Accounts that each billing system may block per hour',
 };
 
@@ -58,6 +60,8 @@ const ru: typeof en = {
   ok: 'В порядке',
   noSyncs: 'Отчётов от биллинга ещё нет',
   noSyncsAbout: 'Создайте в настройках токен с ролью billing. Модулю биллинга нужны этот токен и файл ниже.',
+  admit: { button: 'Разрешить', about: 'Следующий отчёт сможет их заблокировать, один раз. Сначала проверьте в биллинге, что все они должники.' },
+  wouldBlock: (n) => `Клиентов, которых отключил бы остановленный отчёт: ${n}.`,
   forget: {
     button: 'Забыть',
     about: 'Будут удалены расписание, проблемы и все услуги с привязками к машинам. Блокировки и токен останутся.',
