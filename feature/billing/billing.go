@@ -112,7 +112,7 @@ func problem(v *fsm.View, past *tenancy.Reader, now time.Time) string {
 	blocked := api.BlockedByBilling(v, past.FormerOwners(v, now.Add(-time.Hour)), now)
 	limit := sync.OnceValue(func() int { return api.BillingRateOf(v).AccountsPerHour }) // slow: it counts the accounts of all VMs
 	for _, actor := range slices.Sorted(maps.Keys(blocked)) {
-		if n := len(blocked[actor]); scopeOf(v, actor) == fsm.ScopeBilling && n >= limit() {
+		if n := len(blocked[actor]); syncstate.ScopeOf(v, actor) == fsm.ScopeBilling && n >= limit() {
 			out = append(out, fmt.Sprintf("%s has blocked %d accounts for unpaid within an hour, which is the limit", actor, n))
 		}
 	}
@@ -128,16 +128,4 @@ func refusedSyncs(v *fsm.View) string {
 		}
 	}
 	return strings.Join(out, "; ")
-}
-
-// scopeOf returns the scope of a token or user, "" if there is none.
-func scopeOf(v *fsm.View, actor string) fsm.Scope {
-	kind, name, _ := strings.Cut(actor, ":")
-	if t, known := v.Token(name); known && kind == "token" {
-		return t.Scope
-	}
-	if u, known := v.User(name); known && kind == "user" {
-		return u.Scope
-	}
-	return ""
 }

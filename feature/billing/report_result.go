@@ -45,6 +45,7 @@ type reportResult struct {
 	Vanished       []string `json:"vanished"`
 	IgnoredColumns []string `json:"ignored_columns"`
 	Warnings       []string `json:"warnings"`
+	Replaced       []string `json:"replaced"`
 }
 
 // text says what the report has done, or would do.
@@ -76,6 +77,9 @@ func (r *reportResult) text(queriedAt time.Time) string {
 	if len(outdated) > 0 {
 		notes = append(notes, fmt.Sprintf("ignored, because the fleet has a state from after %s: services %s", text.Time(queriedAt),
 			text.FirstFew(outdated, mostLines, ", ")))
+	}
+	for _, actor := range r.Replaced {
+		notes = append(notes, "this billing system replaces "+actor+", which has reported the same services, and takes over its blocks")
 	}
 	if len(r.Vanished) > 0 {
 		notes = append(notes, "ended, because they have no row: services "+text.FirstFew(r.Vanished, mostLines, ", "))

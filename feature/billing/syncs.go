@@ -55,10 +55,12 @@ func syncRoutes() []api.Route {
 func syncsOf(v *fsm.View) []billingSync {
 	all := []billingSync{}
 	for run := range syncstate.Runs(v) {
-		last := slices.MaxFunc([]time.Time{run.Schedule.Last(), run.ReceivedAt}, time.Time.Compare)
+		if run.ReplacedBy != "" {
+			continue
+		}
 		problems := slices.DeleteFunc([]string{describeStop(&run), run.Refusal}, func(text string) bool { return text == "" })
 		all = append(all, billingSync{
-			Actor: run.Actor, Reason: run.Reason, LastRun: last, Due: run.Schedule.Due(), Problem: strings.Join(problems, "; "),
+			Actor: run.Actor, Reason: run.Reason, LastRun: run.LastRun(), Due: run.Schedule.Due(), Problem: strings.Join(problems, "; "),
 			Stopped: run.Limit.Stopped, SharesClients: run.SharesClients, TrustsNames: run.TrustsNames,
 		})
 	}
@@ -79,7 +81,7 @@ func forgetSync(ctx context.Context, f api.Fleet, in *forgetInput) (*struct{}, e
 			return nil, err
 		}
 	}
-	state.Run = syncstate.Run{Actor: state.Actor, Reason: state.Reason, Parts: state.Parts}
+	state.Run = syncstate.Run{Actor: state.Actor, Reason: state.Reason, Parts: state.Parts, ReplacedBy: state.ReplacedBy}
 	_, err := f.Propose(ctx, in.WriteInput, state.Claim(), api.Fields{})
 	return &struct{}{}, err
 }

@@ -35,7 +35,7 @@ func trustedNamesRoute() api.Route {
 func trustNames(ctx context.Context, f api.Fleet, in *trustedNamesInput) (*struct{}, error) {
 	view := f.View()
 	state := syncstate.Read(view, in.Body.Actor, fsm.ReasonUnpaid)
-	if state.Revision == 0 && scopeOf(view, in.Body.Actor) == "" {
+	if state.Revision == 0 && syncstate.ScopeOf(view, in.Body.Actor) == "" {
 		return nil, api.Refuse(wire.CodeNotFound, "%q is not a token or user, such as token:whmcs; palisade token ls lists the tokens",
 			in.Body.Actor)
 	}

@@ -30,6 +30,9 @@ type reconcileRun struct {
 	refusals            map[string]string
 	asked, platformOwns map[string]bool // by VM; see askPlatforms
 
+	replaced        []string // the billing systems whose place the caller has taken
+	replacesNothing bool
+
 	trustsNames   bool
 	ownersWarning string // see checkNames
 }
@@ -40,25 +43,16 @@ func (r *reconcileRun) applyReport(changes *syncPlan) error {
 	if err := r.checkNames(state); err != nil {
 		return err
 	}
-	names := r.s.newSyncNames(v, r.in)
-	changes.order = state.Own(func(fsm.Target) bool { return false })
-	fleet := services.Fleet{
-		View: v, Now: r.s.Now(), State: state, Blocks: changes.order, PlatformOwns: r.platformOwns,
-		Find: func(name string) []*fsm.VM {
-			return api.Each(names.meanings(name), func(t fsm.Target) *fsm.VM { vm, _ := v.VM(t.VM); return vm })
-		},
-		OwnerAt: func(vm *fsm.VM, at time.Time) string {
-			then, _ := r.s.Opts.Past.Then(v, vm.ID, at)
-			return then.Owner
-		},
-		NotFound:         func(name string) string { return names.unknown(name).Detail },
-		IsPrivateAddress: func(name string) bool { return names.addresses && v.Private(names.prefix(name)) },
+	if r.report.Complete {
+		state.ReplacedBy = ""
 	}
-	if names.addresses {
-		fleet.LastAddresses = func(gone *fsm.VM) []string { return r.lastAddresses(v, gone) }
+	fleet := r.fleetOf(changes)
+	changes.order = fleet.Blocks
+	if replacement := services.FindReplacement(fleet, &r.report); replacement != nil && !r.replacesNothing {
+		return r.replaceSystem(changes, replacement)
 	}
 	r.plan = services.Reconcile(fleet, &r.report)
-	if ops := r.plan.ArchiveUnseen(); len(ops) > 0 && names.ids && !r.archived {
+	if ops := r.plan.ArchiveUnseen(); len(ops) > 0 && r.in.By == "id" && !r.archived {
 		return r.archiveUnseen(changes, ops)
 	}
 	if r.askPlatforms() && len(r.plan.Contested) > 0 {
@@ -90,6 +84,28 @@ func (r *reconcileRun) applyReport(changes *syncPlan) error {
 		}
 	}
 	return r.writeChunks(state, r.plan.Deferred)
+}
+
+// fleetOf returns the state with which the report is compared.
+func (r *reconcileRun) fleetOf(changes *syncPlan) services.Fleet {
+	v, state := changes.view, changes.state
+	names := r.s.newSyncNames(v, r.in)
+	fleet := services.Fleet{
+		View: v, Now: r.s.Now(), State: state, Blocks: append(state.OpenBlocks(), state.Inherited()...), PlatformOwns: r.platformOwns,
+		Find: func(name string) []*fsm.VM {
+			return api.Each(names.meanings(name), func(t fsm.Target) *fsm.VM { vm, _ := v.VM(t.VM); return vm })
+		},
+		OwnerAt: func(vm *fsm.VM, at time.Time) string {
+			then, _ := r.s.Opts.Past.Then(v, vm.ID, at)
+			return then.Owner
+		},
+		NotFound:         func(name string) string { return names.unknown(name).Detail },
+		IsPrivateAddress: func(name string) bool { return names.addresses && v.Private(names.prefix(name)) },
+	}
+	if names.addresses {
+		fleet.LastAddresses = func(gone *fsm.VM) []string { return r.lastAddresses(v, gone) }
+	}
+	return fleet
 }
 
 // lastAddresses returns the addresses that a VM had when it went. Reported ones never decide which VM a service has.
@@ -200,7 +216,7 @@ func (r *reconcileRun) result() services.ReconcileResult {
 	if len(r.changed) == 1 && r.changed[0].State.Over() { // after a single payment, billing wants to know what else restricts the VM
 		r.out.Results[0].Block.Restriction = r.s.leftBy(r.ctx, r.changed[0], nil, r.out.StillBlocked)
 	}
-	out := services.ReconcileResult{SyncResult: r.out, Missing: r.plan.Missing, Warnings: r.plan.Warnings}
+	out := services.ReconcileResult{SyncResult: r.out, Missing: r.plan.Missing, Warnings: r.plan.Warnings, Replaced: r.replaced}
 	if r.stop != nil {
 		out.Warnings = slices.Insert(out.Warnings, 0, r.stop.first.Detail)
 	}

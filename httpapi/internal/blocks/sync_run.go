@@ -82,6 +82,7 @@ func (r *syncRun) attempt(apply func(*syncPlan) error) (*syncPlan, error) {
 // applyList fills an empty plan from the request's list, and commits it.
 func (r *syncRun) applyList(plan *syncPlan) error {
 	v, state := plan.view, plan.state
+	state.ReplacedBy = ""
 	refusal := plan.read(r.body, r.s.newSyncNames(v, r.in), r.s.Opts.Past)
 	if refusal == nil {
 		r.tryChanges(v, plan.elements)

@@ -62,7 +62,7 @@ func (p *planner) findDebtors(paid, awaited map[string]bool) map[string]int {
 		if _, listed := positions[s.vm.ID]; listed || paid[s.vm.ID] {
 			continue
 		}
-		d := Debtor{Result: s.result, VM: s.vm.ID, Name: s.Name, Note: cmp.Or(s.line.Note, "service "+s.ID)}
+		d := Debtor{Result: s.result, VM: s.vm.ID, Name: s.Name, Note: cmp.Or(s.line.Note, notePrefix+s.ID)}
 		if previous, known := p.View.VM(s.PreviousVM); known && previous.State == fsm.VMGone && previous.Life == s.PreviousLife {
 			d.PreviousVM = previous.ID
 		}

@@ -72,6 +72,7 @@ type ReconcileResult struct {
 	Services []ServiceResult `json:"services" nullable:"false" doc:"The services that are not simply bound to a VM; in a dry run, all"`
 	Missing  []string        `json:"missing,omitempty" nullable:"false" doc:"Ids of services that a complete report left out. They stay as they are until they are reported as ended"`
 	Warnings []string        `json:"warnings,omitempty" nullable:"false" doc:"Problems that concern no single service"`
+	Replaced []string        `json:"replaced,omitempty" nullable:"false" doc:"Tokens and users that have reported the same services before. Their blocks now follow the caller's reports"`
 
 	Vanished       []string `json:"vanished,omitempty" nullable:"false" doc:"Ids of services that have ended, because a complete table has no row for them"`
 	IgnoredColumns []string `json:"ignored_columns,omitempty" nullable:"false" doc:"The table's other columns, at most 20"`
