@@ -127,6 +127,11 @@ func (e *explainer) visited() bool {
 	return false
 }
 
+// asksForPage reports whether a node that shows the page of a redirect would answer the packet.
+func (e *explainer) asksForPage() bool {
+	return e.packet.Protocol == protocolTCP && (e.packet.DstPort == portHTTP || e.packet.DstPort == portHTTPS)
+}
+
 // end finds the blocks that apply to one end of the packet, its source or destination. The direction is seen from that end.
 func (e *explainer) end(addr netip.Addr, d fsm.Direction) {
 	single := netip.PrefixFrom(addr, addr.BitLen())
@@ -175,12 +180,14 @@ func (e *explainer) ofVM(vm *fsm.VM, addr netip.Addr, d fsm.Direction) {
 	own := !assigned && !slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return n.Hinted() && slices.Contains(n.Addresses, addr) }) ||
 		slices.ContainsFunc(vm.OwnAddresses(), func(p netip.Prefix) bool { return p.Contains(addr) })
 	e.muted = slices.ContainsFunc(e.local.NICs.Get(vm.ID), func(n fsm.NIC) bool { return n.Network == fsm.NetworkUserspace })
+	trusted := slices.ContainsFunc(vm.TrustedAddresses(), single.Overlaps)
 	for b := range e.onVM(vm) {
 		// An interface is blocked even if its address is protected. A rate limit matches only interfaces if any is known, so that it counts
 		// each packet once.
 		counts := e.local.kindOf(b) == fsm.Limit && known
 		exclusive := slices.ContainsFunc(prefixesOf(vm, single), droppedHere(e.view, e.local, effectiveTarget(b, vm.ID), vm.ID))
-		e.byInterface, e.only = !own || !exclusive, guestAddress{}
+		hasPage := trusted && d == fsm.In && e.local.kindOf(b) == fsm.Redirect && e.asksForPage()
+		e.byInterface, e.only = (!own || !exclusive) && !hasPage, guestAddress{}
 		if !exclusive {
 			e.only = guestAddress{vm.ID, addr}
 		}

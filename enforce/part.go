@@ -99,7 +99,12 @@ func (c *Compiler) identify(p part) (id identity) {
 			id.prefixes = c.guards.without(id.prefixes, e.Prefix)
 		}
 	}
-	id.visited = id.prefixes
+	id.visited = slices.Clip(id.prefixes)
+	if vm, known := c.view.VM(p.vm); known {
+		for _, trusted := range vm.TrustedAddresses() {
+			id.visited = c.guards.without(id.visited, trusted)
+		}
+	}
 	id.links, id.once = c.linksOf(p.vm)
 	if len(id.once) == 0 {
 		id.once = id.prefixes

@@ -22,6 +22,10 @@ const SourceHypervisor = "hypervisor"
 // SourceBilling is the source of the addresses that a billing system reports for a VM's service. They may be stale or mistyped.
 const SourceBilling = "billing"
 
+// SourceTrustedBilling repeats those addresses from SourceBilling that an admin trusts, and that no other VM has. They have UseAllowed, so
+// they give the VM nothing but anti-spoofing and the page of a redirect.
+const SourceTrustedBilling = "billing-trusted"
+
 // AddressUse says how a VM uses an assigned address.
 type AddressUse string
 
@@ -37,6 +41,27 @@ func addressUses() []AddressUse { return []AddressUse{UseOnNIC, UseTranslated, U
 
 // Held reports whether the assignment makes the VM a holder of the address.
 func (a Assignment) Held() bool { return a.Use != UseAllowed }
+
+// StartsAntiSpoofing reports whether the assignment's source knows all addresses from which the VM sends. Those of the other sources pass
+// anti-spoofing, but never start or narrow it.
+func (a Assignment) StartsAntiSpoofing() bool {
+	return a.Use != UseTranslated && !IsPartialSource(a.Source)
+}
+
+// IsPartialSource reports whether a source of assignments may know only some of a VM's addresses.
+func IsPartialSource(source string) bool {
+	return source == SourceHypervisor || source == SourceBilling
+}
+
+// TrustedAddresses returns the VM's addresses from SourceTrustedBilling.
+func (v *VM) TrustedAddresses() (trusted []netip.Prefix) {
+	for _, a := range v.Assignments {
+		if a.Source == SourceTrustedBilling {
+			trusted = append(trusted, a.Prefix)
+		}
+	}
+	return trusted
+}
 
 // Overruled is a part of a VM's declared addresses that a platform controls. The declaration stays, but has no effect there.
 type Overruled struct {

@@ -66,8 +66,6 @@ var recipes = []struct {
 	{page: "guides/billing-systems.md", heading: "Move to a system with new client numbers", before: "bill_in_old_system",
 		after: "report_debtor new new-1042", leaves: "unpaid drop active, unpaid drop active"},
 	{page: "guides/billing-systems.md", heading: "Retire the old system", after: "check_new_system"},
-	{page: "guides/billing-systems.md", heading: "Any other system", before: "export_services", after: "check_reported_table",
-		leaves: "unpaid drop lifted"},
 }
 
 var shellBlock = regexp.MustCompile("(?s)```sh\n(.*?)```")

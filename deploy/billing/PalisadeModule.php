@@ -1,7 +1,6 @@
 <?php
 
 require_once __DIR__ . '/Palisade.php';
-require_once __DIR__ . '/PalisadeAddresses.php';
 require_once __DIR__ . '/PalisadeQuotas.php';
 require_once __DIR__ . '/PalisadeReporter.php';
 
@@ -47,7 +46,7 @@ final class PalisadeModule
     public function __construct(array $config, PalisadeServices $system, callable $log)
     {
         $this->config = $config + ['products' => [], 'field' => '', 'by' => '', 'vm_prefix' => '', 'account_prefix' => '', 'quotas' => []];
-        $this->config += ['set_owners' => false, 'address_fields' => [], 'address_token' => '', 'usage' => false];
+        $this->config += ['set_owners' => false, 'address_fields' => [], 'usage' => false];
         $this->config += ['keep_debtors_blocked' => false, 'event_timeout' => 5, 'send_contacts' => false];
         $this->system = $system;
         $this->log = $log;
@@ -125,16 +124,15 @@ final class PalisadeModule
         });
     }
 
-    /** Reports all services, which repairs what was missed. Then it declares their addresses, and sets quotas and contact data. */
+    /** Reports all services, which repairs what was missed. Then it sets quotas and contact data. */
     public function sync(): void
     {
         $this->attempt('to compare the services', function (): void {
             [$services, $result] = $this->reporter($this->config)->all(false);
             $this->logResult($result);
             $services = self::withMatch($services, $result);
-            $say = fn (string $text) => $this->say($text);
-            if ($this->config['set_owners'] && $this->declaresAddresses($result)) {
-                $this->attempt('to declare addresses', fn () => $this->declarations($services, $result)->apply($say));
+            if (!empty($this->config['address_token'])) {
+                $this->say(self::unusedToken($result));
             }
             $this->attempt('to compare the traffic quotas', fn () => $this->setQuotas($this->config, $services, true));
             if ($this->config['send_contacts'] && method_exists($this->system, 'clients')) {
@@ -211,22 +209,12 @@ final class PalisadeModule
         return $services;
     }
 
-    /** Whether the module declares addresses, given the answer to its report. Only a declared address has a payment page. */
-    private function declaresAddresses(array $result): bool
+    /** Says what to do about a token in config.php that can block and unblock anything, and is no longer used. */
+    private static function unusedToken(array $result): string
     {
-        $identifiesVMs = $this->config['by'] !== 'name' || !empty($result['trusts_names']);
+        $trust = empty($result['trusts_addresses']) ? ' For the suspension page, run on a node: palisade billing trust-addresses TOKEN_NAME' : '';
 
-        return $identifiesVMs && $this->config['address_token'] !== '' && $this->config['address_fields'] !== [];
-    }
-
-    /** Compares the addresses of services with those that are declared for their VMs. */
-    private function declarations(array $all, array $result): PalisadeAddresses
-    {
-        $named = array_values(array_filter($all, static fn (array $service): bool => $service['vm'] !== ''));
-        $addresses = $result['addresses'] ?? (new PalisadeAddressFields($this->config, $this->system))->read(array_column($named, 'id'))[0];
-        $services = array_map(static fn (array $service): array => $service + ['addresses' => $addresses[$service['id']] ?? []], $named);
-
-        return new PalisadeAddresses($this->config, $services);
+        return "\"address_token\" has no effect: remove it from config.php, and delete that token.$trust";
     }
 
     /** Prints the addresses that a cron job would report. */
@@ -245,8 +233,8 @@ final class PalisadeModule
         }
     }
 
-    /** Prints the owners that a cron job would set and the addresses that it would declare, and returns whether something is wrong. */
-    private function printOwners(array $services, array $would): bool
+    /** Prints the owners that a cron job would set. */
+    private function printOwners(array $services, array $would): void
     {
         $say = static fn (string $text) => print(self::printable($text) . "\n");
         if ($this->config['by'] === 'name' && empty($would['trusts_names'])) {
@@ -254,17 +242,10 @@ final class PalisadeModule
                 $say(PalisadeReporter::UNTRUSTED_NAMES);
             }
 
-            return false;
+            return;
         }
         foreach (array_filter($services, static fn (array $service): bool => isset($service['new_owner'])) as $service) {
             $say("would set the owner of {$service['vm']} to {$service['new_owner']}");
-        }
-        try {
-            return $this->declaresAddresses($would) && $this->declarations($services, $would)->preview($say);
-        } catch (Throwable $e) {
-            echo 'Palisade: ', self::printable($e->getMessage()), "\n";
-
-            return true;
         }
     }
 
@@ -346,8 +327,11 @@ final class PalisadeModule
             echo 'refused: ', self::printable($problem), "\n";
         }
         $this->printAddresses($services, $would);
+        if (!empty($this->config['address_token'])) {
+            echo self::unusedToken($would), "\n";
+        }
         if ($setOwners) {
-            $wrong = $this->printOwners(self::withMatch($services, $would), $would) || $wrong;
+            $this->printOwners(self::withMatch($services, $would), $would);
         } else {
             echo "\"set_owners\" is off in config.php. With --owners, this check shows what it would set.\n";
         }

@@ -2,7 +2,6 @@ package billing_test
 
 import (
 	"bytes"
-	"crypto/sha256"
 	"io"
 	"net/http"
 	"os"
@@ -166,10 +165,9 @@ func TestNoPaymentDependsOnAddresses(t *testing.T) {
 func TestTrustedNamesGiveOwnersAndAddresses(t *testing.T) {
 	t.Parallel()
 	f, server := newSeller(t)
-	const operator, advice = "address-secret-0123456789", "palisade billing trust-names"
-	f.Apply(fsm.CreateToken{Name: "addresses", Scope: fsm.ScopeOperator, Hash: sha256.Sum256([]byte(operator))})
+	const advice = "palisade billing trust-names"
 	s := newAddressShop(t, f, server)
-	s.configure(`'by' => 'name', 'address_token' => '` + operator + `'`)
+	s.configure(`'by' => 'name'`)
 	s.run("create web ip=203.0.113.1", "")
 	s.run("cron", advice)
 	s.run("suspend web", "")
@@ -183,13 +181,28 @@ func TestTrustedNamesGiveOwnersAndAddresses(t *testing.T) {
 	state.TrustsNames = true
 	f.Apply(state.Claim())
 	s.configure(`'address_fields' => ['dedicatedip']`)
-	s.check("would set the owner of web to 42\nwould set the addresses of vm-1 to 203.0.113.1\n")
+	s.check("would set the owner of web to 42\n")
 	s.run("create mail ip=203.0.113.2 client=7", "")
 	wantDeclared(t, f, "vm-2", "7[]")
 	wantReported(t, f, "2", "203.0.113.2")
 	f.RunVM("vm-3", "mail", "n1")
 	s.run("cron", "")
-	wantDeclared(t, f, "vm-1", "42[203.0.113.1/32]")
+	wantDeclared(t, f, "vm-1", "42[]")
+	wantReported(t, f, "1", "203.0.113.1")
 	wantDeclared(t, f, "vm-2", "7[]") // its name is ambiguous now
 	wantDeclared(t, f, "vm-3", "[]")
+}
+
+func TestALeftoverAddressTokenStopsNoPayment(t *testing.T) {
+	t.Parallel()
+	f, server := newSeller(t)
+	s := newAddressShop(t, f, server)
+	s.configure(`'address_token' => 'no longer used'`)
+	s.run("create vm-1 ip=203.0.113.1", "")
+	s.run("suspend vm-1", "")
+	s.run("edit vm-1 status=Active", "")
+	s.run("cron", "palisade billing trust-addresses")
+	wantBlocked(t, f, "")
+	wantDeclared(t, f, "vm-1", "42[]")
+	s.check(`"address_token" has no effect`)
 }

@@ -44,9 +44,6 @@ return [
     // The fields with a service's addresses, named like 'field'. Searches and abuse reports then find the VM. Customers must not be able
     // to write them. For WHMCS: ['dedicatedip', 'assignedips']. Your own function must throw if it fails: '' removes the addresses.
     'address_fields' => [],
-    // Only to show debtors' visitors the payment page: with set_owners, this second token, of the role operator, declares the addresses of
-    // VMs that have none. Read in docs/guides/panels.md what it allows.
-    'address_token' => '',
 
     // true: each cron job sends the name, e-mail address and language of the clients who have a VM, so that staff see their names and
     // Palisade can write to them. docs/guides/accounts.md says where this personal data is kept.

@@ -1,7 +1,6 @@
 package billing_test
 
 import (
-	"crypto/sha256"
 	"fmt"
 	"net/http/httptest"
 	"net/netip"
@@ -37,7 +36,7 @@ func wantText(t *testing.T, got, want string) {
 	}
 }
 
-func TestCronSetsOwnersAndAddresses(t *testing.T) {
+func TestCronSetsOwners(t *testing.T) {
 	testenv.NeedPrograms(t, "php")
 	f, url := newFleet(t)
 	addLookalikes(f)
@@ -46,8 +45,6 @@ func TestCronSetsOwnersAndAddresses(t *testing.T) {
 		firstPage.Ops = append(firstPage.Ops, fsm.DeclareVM{ID: fmt.Sprint("a", i)})
 	}
 	f.Apply(firstPage)
-	const operator = "address-secret-0123456789"
-	f.Apply(fsm.CreateToken{Name: "addresses", Scope: fsm.ScopeOperator, Hash: sha256.Sum256([]byte(operator))})
 	f.Apply(fsm.AddBlock{Target: fsm.Target{Account: "66"}, Reason: "abuse"})
 	dir := t.TempDir()
 	w, err := whmcstest.New(dir, []string{url}, token, "")
@@ -62,19 +59,13 @@ func TestCronSetsOwnersAndAddresses(t *testing.T) {
 		}
 		return log
 	}
-	cases := []struct{ vm, options, want, log string }{
-		{"new", "ip=203.0.113.1&ips=203.0.113.1%0D%0A2001:db8:1::/64", "42[203.0.113.1/32 2001:db8:1::/64]", ""},
-		{"twice", "client=1", "[]", "services 2, 3 name the same VM"},
-		{"twice", "client=2", "[]", ""},
-		{"pve-142", "ip=203.0.113.2", "7[]", `belongs to account "7", not to "42"`},
-		{"vm-1", "ip=203.0.113.3", "42[]", "has addresses, but not 203.0.113.3"},
-		{"taken", "ip=2001:db8:143::5", "42[]", "overlaps with an address of VM pve-143"},
-		{"outer", "ips=203.0.113.8/29", "42[]", "overlaps with an address of service 8"},
-		{"inner", "ip=203.0.113.9", "42[]", "overlaps with an address of service 7"},
-		{"mask", "ips=203.0.113.77/24", "42[]", `"203.0.113.77/24" is neither`},
-		{"large", "ips=203.0.0.0/16", "42[]", `"203.0.0.0/16" is neither`},
-		{"abuser", "client=66&ip=203.0.113.4", "66[203.0.113.4/32]", ""}, // a blocked account gets its new VM
-		{"vm-2", "vmid=mail", "[]", ""},                                  // its name, not its id
+	cases := []struct{ vm, options, want string }{
+		{"new", "ip=203.0.113.1&ips=203.0.113.1%0D%0A2001:db8:1::/64", "42[]"},
+		{"twice", "client=1", "[]"},
+		{"twice", "client=2", "[]"},
+		{"pve-142", "ip=203.0.113.2", "7[]"},
+		{"abuser", "client=66&ip=203.0.113.4", "66[]"}, // a blocked account gets its new VM
+		{"vm-2", "vmid=mail", "[]"},                    // its name, not its id
 	}
 	for _, c := range cases {
 		if _, known := f.View().VM(c.vm); !known {
@@ -94,14 +85,8 @@ func TestCronSetsOwnersAndAddresses(t *testing.T) {
 
 	configure(t, folder, "'unused' => false", ownersOn)
 	run("cron")
-	wantDeclared(t, f, "new", "42[]")
-
-	f.Apply(fsm.DeclareVM{ID: "new", DoNotBlockUntil: grace})
-	configure(t, folder, "'address_token' => ''", "'address_token' => '"+operator+"'")
-	log := run("cron")
 	for _, c := range cases {
 		wantDeclared(t, f, c.vm, c.want)
-		wantText(t, log, c.log)
 	}
 	if vm, _ := f.View().VM("new"); !vm.DoNotBlockUntil.Equal(grace) {
 		t.Errorf("do_not_block_until is %v, want %v", vm.DoNotBlockUntil, grace)

@@ -67,25 +67,19 @@ func termsOf(vm *fsm.VM) terms {
 	}
 	for _, a := range vm.Assignments {
 		switch {
-		case a.Use == fsm.UseTranslated: // the VM never sends from it
-		case isPartial(a.Source):
-			t.Extra = append(t.Extra, a.Prefix)
-		default:
+		case a.StartsAntiSpoofing():
 			t.Prefixes = append(t.Prefixes, a.Prefix)
+		case a.Use != fsm.UseTranslated: // the VM never sends from a translated address
+			t.Extra = append(t.Extra, a.Prefix)
 		}
 	}
 	for _, o := range vm.Overruled {
 		// A hypervisor does not know whether this VM is the router of the one that has the address, and billing may have a typo.
-		if !o.Taken || isPartial(o.Source) {
+		if !o.Taken || fsm.IsPartialSource(o.Source) {
 			t.Prefixes = append(t.Prefixes, o.Prefix)
 		}
 	}
 	return t
-}
-
-// isPartial reports whether a source may know only some of a VM's addresses. It can then widen anti-spoofing, but not start or narrow it.
-func isPartial(source string) bool {
-	return source == fsm.SourceHypervisor || source == fsm.SourceBilling
 }
 
 // binding says how one VM is restricted. Its addresses are allowed on all its cards, because it may move one from card to card.

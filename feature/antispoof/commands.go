@@ -39,6 +39,10 @@ func (*spoofingCmd) Run(ctx context.Context, t console.Terminal) error {
 		}
 		err := t.PrintTable([]string{"VM", "NAME", "NODE", "MODE", "LAST SEEN", "SOURCES"}, rows)
 		t.Note("VMs that are checked: %d\n", all.Checked)
+		if all.OnlyMAC > 0 {
+			t.Note("%d of them only by MAC address, so they can use any IP address. Declare their addresses, or run palisade billing "+
+				"trust-addresses\n", all.OnlyMAC)
+		}
 		for _, s := range all.Silent {
 			t.Note("the VMs of %s are missing: %s\n", s.Node, s.Why)
 		}

@@ -21,6 +21,7 @@ const (
 type spoofingOverview struct {
 	Items   []spoofingVM      `json:"items" nullable:"false" doc:"VMs that have sent from sources which are still not allowed, by id"`
 	Checked int               `json:"checked" doc:"How many VMs the nodes that answered check, in the mode on or report"`
+	OnlyMAC int               `json:"only_mac" doc:"How many of these are checked only by MAC address, because no IP address of theirs counts"`
 	Silent  []wire.SilentNode `json:"silent" nullable:"false" doc:"Nodes whose VMs are missing"`
 }
 
@@ -44,6 +45,9 @@ func (g *antiSpoofer) overview(context.Context, struct{}) *spoofingOverview {
 	for id, b := range g.bound {
 		if len(b.cards) > 0 {
 			out.Checked++
+			if !b.addresses {
+				out.OnlyMAC++
+			}
 		}
 		sources := slices.DeleteFunc(g.histories[id].list(&b, time.Now()), func(s spoofedSource) bool { return s.Allowed })
 		if len(sources) == 0 {
@@ -71,6 +75,7 @@ func overviewRoute() api.Route {
 					continue
 				}
 				out.Checked += a.Answer.Checked
+				out.OnlyMAC += a.Answer.OnlyMAC
 				for _, item := range a.Answer.Items {
 					item.Node = a.Node
 					if vm, known := f.View().VM(item.VM); known {

@@ -5,6 +5,7 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -33,5 +34,23 @@ func TestReportedAddressesNeitherStartNorNarrowTheCheck(t *testing.T) {
 	})
 	if want := (terms{Prefixes: []netip.Prefix{declared}, Extra: []netip.Prefix{reported}}); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %v, want %v", got, want)
+	}
+}
+
+func TestOnlyTrustedAddressesOfBillingStartTheCheck(t *testing.T) {
+	address := netip.MustParsePrefix("203.0.113.7/32")
+	vm := &fsm.VM{Assignments: []fsm.Assignment{{Prefix: address, Source: fsm.SourceBilling, Use: fsm.UseOnNIC}}}
+	card := restrict.Card{Key: restrict.ByInterface}
+	p := &plan{Guests: map[string]restrict.Guest{"a": {NICs: []fsm.NIC{{MAC: fsm.MAC{2}}}, Cards: []restrict.Card{card}}}}
+	for _, trusted := range []bool{false, true} {
+		if trusted {
+			vm.Assignments = append(vm.Assignments, fsm.Assignment{Prefix: address, Source: fsm.SourceTrustedBilling, Use: fsm.UseAllowed})
+		}
+		b := bind(p, &measure{VM: "a", Terms: termsOf(vm)})
+		node := &antiSpoofer{bound: map[string]binding{"a": b}, histories: map[string]*history{"a": {}}}
+		overview := node.overview(t.Context(), struct{}{})
+		if !b.allows(address.Addr()) || b.allows(address.Addr().Next()) == trusted || overview.Checked != 1 || (overview.OnlyMAC == 0) != trusted {
+			t.Errorf("trusted %t: it allows %v, and the overview is %+v", trusted, b.prefixes, overview)
+		}
 	}
 }

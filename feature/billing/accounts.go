@@ -58,7 +58,7 @@ func accountRoutes() []api.Route {
 	return []api.Route{api.Handle(api.Operation{
 		Method: http.MethodPut, Path: sharedClientsPath, ID: "put-shared-clients", Scope: fsm.ScopeAdmin, Status: http.StatusNoContent,
 		Summary: "Set whether a billing system shares its client numbers with others", Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision},
-	}, shareClients), trustedNamesRoute()}
+	}, shareClients), trustedNamesRoute(), trustedAddressesRoute()}
 }
 
 func shareClients(ctx context.Context, f api.Fleet, in *sharedClientsInput) (*struct{}, error) {

@@ -3,7 +3,9 @@ package billing
 import (
 	"context"
 	"errors"
+	"net/netip"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -23,6 +25,7 @@ type addressPlan struct {
 	ops      []fsm.Op
 	refusals string // the text of the problem
 	inUse    bool   // some service has addresses
+	trusted  string // the billing systems whose addresses were trusted
 }
 
 // assignAddresses returns the leader's loop that gives VMs their services' addresses, and its problem. A report can't do that alone: a
@@ -32,7 +35,7 @@ func assignAddresses(n *feature.Node) (feature.Loop, feature.Problem) {
 	last.Store(&addressPlan{})
 	round := func(ctx context.Context) (time.Duration, error) {
 		plan := planAddresses(n.View())
-		last.Store(&addressPlan{refusals: plan.refusals, inUse: plan.inUse})
+		last.Store(&addressPlan{refusals: plan.refusals, inUse: plan.inUse, trusted: plan.trusted})
 		for ops := range slices.Chunk(plan.ops, assignmentsPerEntry) {
 			if _, err := n.Commit(ctx, "node:"+n.ID, ops...); err != nil {
 				return reconcile.Idle, err
@@ -45,6 +48,9 @@ func assignAddresses(n *feature.Node) (feature.Loop, feature.Problem) {
 		return reconcile.Loop{
 			Node: n, Reconcile: round,
 			Events: func(e *fsm.Event) bool {
+				if syncstate.ChangesRun(e) { // each report does that
+					return trustedSystems(n.View()) != last.Load().trusted
+				}
 				return syncstate.ChangesService(e) || last.Load().inUse && affectsAddresses(e)
 			},
 			Pause: time.Second, // each round reads all VMs
@@ -69,9 +75,21 @@ func affectsAddresses(e *fsm.Event) bool {
 	return e.VM != nil || e.Guard != nil || e.Node != nil || e.Token != nil
 }
 
+func trustedSystems(view *fsm.View) string {
+	var actors []string
+	for run := range syncstate.Runs(view) {
+		if run.TrustsAddresses {
+			actors = append(actors, run.Actor)
+		}
+	}
+	return strings.Join(actors, " ")
+}
+
 func planAddresses(view *fsm.View) (plan addressPlan) {
 	var refusals text.Findings
-	check, wanted, noOwnNetworks := syncstate.NewAddressCheck(view), map[string][]fsm.Assignment{}, false
+	check, noOwnNetworks := syncstate.NewAddressCheck(view), false
+	reported, trusted := map[string][]netip.Prefix{}, map[string][]netip.Prefix{} // by VM
+	plan.trusted = trustedSystems(view)
 	for o, s := range syncstate.WithAddresses(view) {
 		plan.inUse = true
 		run, vm := syncstate.RunOf(view, o), holderOfAddresses(view, &s)
@@ -79,8 +97,8 @@ func planAddresses(view *fsm.View) (plan addressPlan) {
 			continue
 		}
 		accepted, refusal := check.Accept(&s, vm)
-		for _, p := range accepted {
-			wanted[vm.ID] = append(wanted[vm.ID], fsm.Assignment{Prefix: p, Use: fsm.UseOnNIC})
+		if reported[vm.ID] = append(reported[vm.ID], accepted...); run.TrustsAddresses {
+			trusted[vm.ID] = append(trusted[vm.ID], accepted...)
 		}
 		if errors.Is(refusal, syncstate.ErrNoOwnNetworks) {
 			noOwnNetworks = true
@@ -92,15 +110,30 @@ func planAddresses(view *fsm.View) (plan addressPlan) {
 	if noOwnNetworks {
 		plan.refusals = syncstate.ErrNoOwnNetworks.Error()
 	}
-	for vm := range view.VMs("") {
-		if len(vm.Assignments)+len(wanted[vm.ID]) == 0 {
-			continue
+	if len(trusted) > 0 {
+		holder := holdersOfAddresses(view, reported)
+		for vm, prefixes := range trusted {
+			trusted[vm] = slices.DeleteFunc(prefixes, func(p netip.Prefix) bool { return holder[p] != vm })
 		}
-		if op, changes := vm.Assign(fsm.SourceBilling, wanted[vm.ID]); changes {
-			plan.ops = append(plan.ops, op)
+	}
+	for vm := range view.VMs("") {
+		if len(vm.Assignments)+len(reported[vm.ID]) > 0 {
+			plan.assign(vm, fsm.SourceBilling, fsm.UseOnNIC, reported[vm.ID])
+			plan.assign(vm, fsm.SourceTrustedBilling, fsm.UseAllowed, trusted[vm.ID])
 		}
 	}
 	return plan
+}
+
+// assign adds the op that gives a VM these assignments of a source, unless it has them.
+func (p *addressPlan) assign(vm *fsm.VM, source string, use fsm.AddressUse, prefixes []netip.Prefix) {
+	var wanted []fsm.Assignment
+	for _, prefix := range prefixes {
+		wanted = append(wanted, fsm.Assignment{Prefix: prefix, Use: use})
+	}
+	if op, changes := vm.Assign(source, wanted); changes {
+		p.ops = append(p.ops, op)
+	}
 }
 
 // holderOfAddresses returns the existing VM for which a service's addresses count, or nil.

@@ -69,12 +69,12 @@ func stoppedByLimit(v *fsm.View) string {
 }
 
 type admitCmd struct {
-	Actor string `arg:"" help:"The billing system's token or user, such as token:whmcs."`
+	Actor string `arg:"" help:"The billing system's token or user, such as whmcs or token:whmcs."`
 }
 
 func (c *admitCmd) Run(ctx context.Context, t console.Terminal) error {
 	var out admission
-	if err := t.Send(ctx, http.MethodPost, admitPath, admitRequest{c.Actor}, &out); err != nil {
+	if err := t.Send(ctx, http.MethodPost, admitPath, admitRequest{actorNamed(c.Actor)}, &out); err != nil {
 		return err
 	}
 	if t.JSON() {

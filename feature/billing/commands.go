@@ -22,6 +22,8 @@ type billingCommands struct {
 		Forget       forgetCmd       `cmd:"" several:"" help:"Forget a sync that is no longer used. Its blocks stay."`
 		ShareClients shareClientsCmd `cmd:"" several:"" help:"Let billing systems share accounts, because equal client numbers mean the same customer."`
 		TrustNames   trustNamesCmd   `cmd:"" several:"" help:"Vouch that only the panel chooses the names of a billing system's VMs, so that it may set owners and addresses by name."`
+
+		TrustAddresses trustAddressesCmd `cmd:"" several:"" help:"Vouch for the addresses that a billing system reports, so that they give anti-spoofing and the suspension page."`
 	} `cmd:"" help:"Report services, and show what billing systems have reported."`
 }
 

@@ -87,6 +87,9 @@ func (r *reportResult) text(queriedAt time.Time) string {
 	for _, result := range r.Results {
 		if result.Block != nil {
 			blocks = append(blocks, blockLine(result.Block))
+			if result.Block.Warning != "" {
+				problems = append(problems, "warning: "+result.Block.Warning)
+			}
 		}
 	}
 	for _, vm := range r.StillBlocked {

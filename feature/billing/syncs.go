@@ -26,6 +26,8 @@ type billingSync struct {
 	Stopped       int       `json:"stopped,omitempty" doc:"The hourly limit has stopped a run that would have blocked this many accounts"`
 	SharesClients bool      `json:"shares_clients,omitempty" doc:"It shares accounts with the other billing systems that have this setting"`
 	TrustsNames   bool      `json:"trusts_names,omitempty" doc:"It may set owners and addresses of VMs that it matches by name"`
+
+	TrustsAddresses bool `json:"trusts_addresses,omitempty" doc:"The addresses that it reports give anti-spoofing and the suspension page"`
 }
 
 type billingSyncs struct {
@@ -61,7 +63,7 @@ func syncsOf(v *fsm.View) []billingSync {
 		problems := slices.DeleteFunc([]string{describeStop(&run), run.Refusal}, func(text string) bool { return text == "" })
 		all = append(all, billingSync{
 			Actor: run.Actor, Reason: run.Reason, LastRun: run.LastRun(), Due: run.Schedule.Due(), Problem: strings.Join(problems, "; "),
-			Stopped: run.Limit.Stopped, SharesClients: run.SharesClients, TrustsNames: run.TrustsNames,
+			Stopped: run.Limit.Stopped, SharesClients: run.SharesClients, TrustsNames: run.TrustsNames, TrustsAddresses: run.TrustsAddresses,
 		})
 	}
 	return all

@@ -33,15 +33,30 @@ func trustedNamesRoute() api.Route {
 }
 
 func trustNames(ctx context.Context, f api.Fleet, in *trustedNamesInput) (*struct{}, error) {
-	view := f.View()
-	state := syncstate.Read(view, in.Body.Actor, fsm.ReasonUnpaid)
-	if state.Revision == 0 && syncstate.ScopeOf(view, in.Body.Actor) == "" {
-		return nil, api.Refuse(wire.CodeNotFound, "%q is not a token or user, such as token:whmcs; palisade token ls lists the tokens",
-			in.Body.Actor)
+	state, err := systemToTrust(f.View(), in.Body.Actor)
+	if err != nil {
+		return nil, err
 	}
 	state.TrustsNames = in.Body.Trusted
-	_, err := f.Propose(ctx, in.WriteInput, state.Claim(), api.Fields{})
+	_, err = f.Propose(ctx, in.WriteInput, state.Claim(), api.Fields{})
 	return &struct{}{}, err
+}
+
+// systemToTrust returns the state of a billing system, which need not have reported yet.
+func systemToTrust(view *fsm.View, actor string) (*syncstate.State, error) {
+	state := syncstate.Read(view, actor, fsm.ReasonUnpaid)
+	if state.Revision == 0 && syncstate.ScopeOf(view, actor) == "" {
+		return nil, api.Refuse(wire.CodeNotFound, "%q is not a token or user, such as token:whmcs; palisade token ls lists the tokens", actor)
+	}
+	return state, nil
+}
+
+// actorNamed takes a plain name for that of a token.
+func actorNamed(name string) string {
+	if strings.Contains(name, ":") {
+		return name
+	}
+	return "token:" + name
 }
 
 type trustNamesCmd struct {
@@ -50,10 +65,7 @@ type trustNamesCmd struct {
 }
 
 func (c *trustNamesCmd) Run(ctx context.Context, t console.Terminal) error {
-	actor := c.Actor
-	if !strings.Contains(actor, ":") {
-		actor = "token:" + actor
-	}
+	actor := actorNamed(c.Actor)
 	if err := t.Send(ctx, http.MethodPut, trustedNamesPath, trustedNames{Actor: actor, Trusted: !c.Off}, nil); err != nil {
 		return err
 	}

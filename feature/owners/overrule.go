@@ -154,7 +154,7 @@ func (p *platforms) assignedWithin(vm *fsm.VM, declared netip.Prefix) (found []f
 
 // fromAPI reports whether a source of assignments is a platform's API, which allocates addresses by itself and knows all of them.
 func fromAPI(source string) bool {
-	return source != fsm.SourceHypervisor && source != fsm.SourceBilling
+	return !fsm.IsPartialSource(source)
 }
 
 // shares reports whether a VM has an assignment of its own for an address that is assigned to other, which may be the same VM. Against

@@ -103,7 +103,7 @@ func TestTheHistoryHasAssignments(t *testing.T) {
 	}
 	var out Owners
 	b.call("GET", "/v1/owners?address=203.0.113.5", "", &out)
-	if owners(out.Items) != "web bob,  ann until then" || fmt.Sprint(out.Items[0].Assignments) != "[{203.0.113.5 neutron translated}]" {
+	if owners(out.Items) != "web bob,  ann until then" || fmt.Sprint(out.Items[0].Assignments) != "[{203.0.113.5 neutron translated false}]" {
 		t.Errorf("%+v", out.Items)
 	}
 }

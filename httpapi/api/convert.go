@@ -121,8 +121,14 @@ func (s *Shared) WireVM(v *fsm.View, vm *fsm.VM, scope fsm.Scope, members []*rec
 		})
 	}
 	out.Label, out.OwnerLabel = vm.Label, vm.OwnerLabel
+	trusted := vm.TrustedAddresses()
 	for _, a := range vm.Assignments {
-		out.Assignments = append(out.Assignments, wire.AssignedAddress{Address: PrefixText(a.Prefix), Source: a.Source, Use: string(a.Use)})
+		if a.Source != fsm.SourceTrustedBilling {
+			out.Assignments = append(out.Assignments, wire.AssignedAddress{
+				Address: PrefixText(a.Prefix), Source: a.Source, Use: string(a.Use),
+				Trusted: a.Source == fsm.SourceBilling && slices.Contains(trusted, a.Prefix),
+			})
+		}
 	}
 	for _, o := range vm.Overruled {
 		out.Overruled = append(out.Overruled, PrefixText(o.Prefix))

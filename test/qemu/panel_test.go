@@ -52,7 +52,6 @@ func TestSlowAHosterWithAPanel(t *testing.T) {
 	h.shop("unsuspend", debtor.Name)
 	f.Passing(f.Echo(fleet.Outside, debtor.Name))
 
-	// Both addresses are declared by now, each for its former holder.
 	payer := debtor
 	h.readdress(mover, payer.Addresses)
 	h.readdress(payer, mover.Addresses)
@@ -110,21 +109,21 @@ func newHoster(t *testing.T) *hoster {
 	return h
 }
 
-// followGuide runs the guide's commands, takes its settings, and adds the token for the payment page.
+// followGuide runs the guide's commands, and takes its settings.
 func (h *hoster) followGuide() {
 	h.t.Helper()
 	page, err := os.ReadFile("../../docs/guides/panels.md")
 	h.must(err)
 	block := func(language string) string {
-		_, rest, _ := strings.Cut(string(page), "```"+language+"\n")
+		_, section, _ := strings.Cut(string(page), "# Report by a module\n")
+		_, rest, _ := strings.Cut(section, "```"+language+"\n")
 		code, _, _ := strings.Cut(rest, "```")
 		return code
 	}
 	for _, network := range []string{"10.90.0.0/16", "fd90::/64"} {
 		h.admin(strings.Replace(block("sh"), "203.0.113.0/24", network, 1))
 	}
-	token := h.admin("palisade token create addresses --role operator")
-	h.must(h.whmcs.Configure(strings.Replace(block("php"), "[3, 4]", "[1]", 1) + "'address_token' => '" + token + "'"))
+	h.must(h.whmcs.Configure(strings.Replace(block("php"), "[3, 4]", "[1]", 1)))
 	h.AwaitApplied(h.t)
 	out, err := h.whmcs.Check(h.t.Context())
 	h.t.Log(out)
@@ -245,7 +244,6 @@ func (h *hoster) visit(address string) string {
 
 func (h *hoster) showsPaymentPage(address string) {
 	h.t.Helper()
-	h.shop("cron") // it declares addresses only for VMs that exist
 	h.Eventually(h.t, address+" has the payment page", func() error {
 		if page := h.visit(address); !strings.Contains(strings.ToLower(page), "suspended") {
 			return errors.New(page)

@@ -79,18 +79,3 @@ check_new_system() {
 	palisade -o json exemption ls vm700 | jq -e '.items | length == 1'
 	palisade -o json vm show vm700 | jq -e '.owner == "new-1042"'
 }
-
-export_services() {
-	palisade vm set pve-142 --create
-	palisade vm set pve-143 --create
-	palisade network set 203.0.113.0/28 ours
-	printf '%s\r\n' service,account,vm,state,addresses,email 17,42,pve-142,Suspended,203.0.113.7,ann@example.com \
-		18,43,pve-143,Active,203.0.113.8,bob@example.com > services.csv
-}
-
-check_reported_table() {
-	palisade -o json block ls pve-142 | jq -e '.items | length == 1'
-	palisade -o json vm show pve-143 | jq -e '.owner == "43"'
-	palisade account show 43 | grep bob@example.com
-	sed s/Suspended/Active/ services.csv | palisade billing report - --by id
-}

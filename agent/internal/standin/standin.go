@@ -108,7 +108,7 @@ func (s *standIn) absent(view *fsm.View, homes map[string]string) (macs map[stri
 	macs = map[string][]fsm.MAC{}
 	add := func(vm *fsm.VM) {
 		if own := macsOf(vm); len(own) > 0 && s.answersFor(vm, homes) {
-			macs[vm.ID], addresses = own, append(addresses, vm.OwnAddresses()...)
+			macs[vm.ID], addresses = own, append(addresses, append(vm.OwnAddresses(), vm.TrustedAddresses()...)...)
 		}
 	}
 	for vm := range view.VMsOn(s.Node) {
@@ -147,7 +147,7 @@ func (s *standIn) macOf(a netip.Addr) (mac fsm.MAC, ok bool) {
 		}
 	}
 	// Addresses in a declared network are reached through the VM's own address, so nobody has to ask for them.
-	if all := macsOf(vms[0]); len(all) == 1 && slices.Contains(vms[0].Declared, single) {
+	if all := macsOf(vms[0]); len(all) == 1 && slices.Contains(append(vms[0].TrustedAddresses(), vms[0].Declared...), single) {
 		return all[0], true
 	}
 	return mac, false

@@ -33,13 +33,13 @@ type reconcileRun struct {
 	replaced        []string // the billing systems whose place the caller has taken
 	replacesNothing bool
 
-	trustsNames   bool
-	ownersWarning string // see checkNames
+	trustsNames, trustsAddresses bool
+	ownersWarning                string // see checkNames
 }
 
 func (r *reconcileRun) applyReport(changes *syncPlan) error {
 	v, state := changes.view, changes.state
-	r.trustsNames = state.TrustsNames
+	r.trustsNames, r.trustsAddresses = state.TrustsNames, state.TrustsAddresses
 	if err := r.checkNames(state); err != nil {
 		return err
 	}
@@ -61,6 +61,7 @@ func (r *reconcileRun) applyReport(changes *syncPlan) error {
 	if r.ownersWarning != "" {
 		r.plan.Warnings = append(r.plan.Warnings, r.ownersWarning)
 	}
+	r.plan.Warnings = append(r.plan.Warnings, lostTrust(v, state, r.replaced)...)
 	if err := r.setOwners(v, state); err != nil {
 		return err
 	}
@@ -220,7 +221,7 @@ func (r *reconcileRun) result() services.ReconcileResult {
 	if r.stop != nil {
 		out.Warnings = slices.Insert(out.Warnings, 0, r.stop.first.Detail)
 	}
-	out.AcceptsAddresses, out.TrustsNames = true, r.trustsNames
+	out.AcceptsAddresses, out.TrustsNames, out.TrustsAddresses = true, r.trustsNames, r.trustsAddresses
 	if r.report.Table != nil {
 		out.Vanished, out.IgnoredColumns = r.plan.Vanished, r.report.Table.IgnoredColumns
 	}

@@ -68,7 +68,7 @@ func (s *Resource) shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
 		if text := cutWith(v, b); text != "" {
 			return blockWarning{wire.WarnCutsOthers, text}
 		}
-		return blockWarning{}
+		return blockWarning{text: withoutPage(v, b)}
 	}
 	if b.Target.Account == "" || b.Kind.CutsOff() && len(s.ServicesOf(b.Target.Account)) > 0 {
 		return blockWarning{}
@@ -143,6 +143,24 @@ func cutsNobody(v *fsm.View, b *fsm.Block) string {
 		text += fmt.Sprintf("; the VM named %s is %s now", now.Name, now.ID)
 	}
 	return text
+}
+
+// withoutPage says that a redirect shows no page for a VM, because none of its addresses is certain. It returns "" for other blocks.
+func withoutPage(v *fsm.View, b *fsm.Block) string {
+	if b.Kind != fsm.Redirect {
+		return ""
+	}
+	for vm := range v.Targeted(b.Target) {
+		if len(vm.OwnAddresses())+len(vm.TrustedAddresses()) > 0 {
+			continue
+		}
+		advice := "declare one with palisade vm set --address"
+		if len(vm.WithoutReported().Assignments) < len(vm.Assignments) {
+			advice = "an admin can trust those that billing reports with palisade billing trust-addresses"
+		}
+		return fmt.Sprintf("VM %s is cut off, but its visitors get no page, because none of its addresses is certain; %s", vm.ID, advice)
+	}
+	return ""
 }
 
 // cutWith lists the VMs that a block affects although it is not on them, because they share an address with its targets.

@@ -79,6 +79,7 @@ type ReconcileResult struct {
 
 	AcceptsAddresses bool `json:"accepts_addresses,omitempty" doc:"Always true: lines may have the field addresses"`
 	TrustsNames      bool `json:"trusts_names,omitempty" doc:"An admin has vouched for the caller's names, so by=name may set owners and addresses"`
+	TrustsAddresses  bool `json:"trusts_addresses,omitempty" doc:"An admin has vouched for the caller's addresses, so they give anti-spoofing and the suspension page"`
 }
 
 var validID = regexp.MustCompile(`^[A-Za-z0-9._-]{1,64}$`)

@@ -58,7 +58,7 @@ func (s *State) Replace(other *State, wanted func(*Service) bool) (ops []fsm.Op)
 	// The times stay, so that the other system does not pass for a new one if it reports again.
 	other.Run = Run{
 		Actor: other.Actor, Reason: other.Reason, Parts: other.Parts, QueriedAt: other.QueriedAt, ReceivedAt: other.ReceivedAt,
-		SharesClients: other.SharesClients, TrustsNames: other.TrustsNames, ReplacedBy: s.Actor,
+		SharesClients: other.SharesClients, TrustsNames: other.TrustsNames, TrustsAddresses: other.TrustsAddresses, ReplacedBy: s.Actor,
 	}
 	return slices.Concat(ops, []fsm.Op{other.Claim()}, deletions)
 }

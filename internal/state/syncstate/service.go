@@ -170,6 +170,9 @@ func RunOf(view *fsm.View, service *fsm.Object) Run {
 // ChangesService reports whether an event is about a stored service.
 func ChangesService(e *fsm.Event) bool { return kindService.ChangedBy(e) }
 
+// ChangesRun reports whether an event is about the run of a sync, which has an admin's settings for it.
+func ChangesRun(e *fsm.Event) bool { return kindRun.ChangedBy(e) }
+
 // MayPassService reports whether an event is about a service that has had more than one VM.
 func MayPassService(e *fsm.Event) bool {
 	if !ChangesService(e) {

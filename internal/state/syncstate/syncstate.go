@@ -39,6 +39,8 @@ type Run struct {
 	SharesClients bool `json:"shares_clients,omitempty"`
 	// TrustsNames is set by an admin: the panel chooses the names of this system's VMs, and customers can't change them.
 	TrustsNames bool `json:"trusts_names,omitempty"`
+	// TrustsAddresses is set by an admin: the addresses that this system reports give anti-spoofing and the suspension page.
+	TrustsAddresses bool `json:"trusts_addresses,omitempty"`
 	// ReplacedBy is the billing system that has taken this one's place, until this one runs again.
 	ReplacedBy string `json:"replaced_by,omitempty"`
 	// Limit is how the sync stands with the hourly limit.

@@ -145,6 +145,9 @@ func printVM(t console.Terminal, v *client.VM) error {
 	}
 	uses := map[string]string{"nic": "on its NIC", "translated": "through NAT", "allowed": "only passes anti-spoofing"}
 	for _, a := range v.Assignments {
+		if a.Trusted {
+			a.Source += ", trusted"
+		}
 		cli.Printf(t, "  assigned   %s  %s, from %s\n", cli.Cell(a.Address), cli.Cell(cmp.Or(uses[a.Use], a.Use)), cli.Cell(a.Source))
 	}
 	for _, n := range v.NICs {

@@ -190,6 +190,7 @@ export const en = {
     assigned: {
       title: 'Assigned', overruled: 'Overruled', overruledWhy: 'set by hand, but the platform decides who has it',
       uses: { nic: 'on its NIC', translated: 'through NAT', allowed: 'only passes anti-spoofing' } as Record<string, string>,
+      trusted: 'trusted',
       sources: { hypervisor: 'hypervisor', neutron: 'Neutron' } as Record<string, string>,
     },
     forget: 'Forget', forgetTitle: (name: string) => `Forget ${name}?`, forgetAsk: 'The fleet forgets the VM and its settings. Blocks on it stay, and apply again if it comes back. If its id can go to another customer, a blocked VM stays in the archive with its owner.', forgetBlocks: 'It is blocked', forgotten: (name: string) => `${name} is forgotten.`,

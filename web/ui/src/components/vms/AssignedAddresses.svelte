@@ -15,6 +15,7 @@
       <div>
         <span class="mono"><Unbroken text={a.address} /></span>
         <span class="small muted">{texts.uses[a.use] ?? a.use} · {texts.sources[a.source] ?? a.source}</span>
+        {#if a.trusted}<span class="small muted">· {texts.trusted}</span>{/if}
       </div>
     {/each}
     {#if vm.assignments.length > limit}+{vm.assignments.length - limit}{/if}

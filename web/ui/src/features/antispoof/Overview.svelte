@@ -43,6 +43,7 @@
     <div class="body stack">
       {#if all.items.length > maxRows}<p>{texts.more(all.items.length - maxRows)}</p>{/if}
       <p class="muted">{texts.checked(all.checked)} {all.items.length ? '' : texts.none}</p>
+      {#if all.only_mac}<p class="warn">{texts.onlyMAC(all.only_mac)}</p>{/if}
       {#each all.silent as s (s.node)}<p class="warn">{texts.missing(visible(s.node))} <bdi>{visible(s.why, 200)}</bdi></p>{/each}
     </div>
   </section>

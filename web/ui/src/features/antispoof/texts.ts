@@ -35,6 +35,8 @@ const en = {
   removeHint: 'While anti-spoofing is on, packets from this MAC address will be dropped.',
   overview: 'Forged sources',
   checked: (n: number) => `VMs that are checked: ${n}.`,
+  onlyMAC: (n: number) =>
+    `Checked only by MAC address: ${n}. These can use any IP address until you declare theirs, or trust those that billing reports.`,
   missing: (node: string) => `The VMs of ${node} are missing:`,
   more: (n: number) => `${n} more VMs are listed by palisade vm spoofing.`,
 };
@@ -72,6 +74,8 @@ const ru: typeof en = {
   removeHint: 'Пока защита включена, пакеты с этого MAC-адреса будут отбрасываться.',
   overview: 'Подмена адресов',
   checked: (n) => `Проверяется машин: ${n}.`,
+  onlyMAC: (n) =>
+    `Только по MAC-адресу проверяется: ${n}. Они могут использовать любой IP-адрес, пока вы не укажете их адреса или не доверитесь адресам из биллинга.`,
   missing: (node) => `Нет данных о машинах узла ${node}:`,
   more: (n) => `Остальные машины (${n}) покажет palisade vm spoofing.`,
 };
