@@ -47,7 +47,7 @@ final class PalisadeModule
     {
         $this->config = $config + ['products' => [], 'field' => '', 'by' => '', 'vm_prefix' => '', 'account_prefix' => '', 'quotas' => []];
         $this->config += ['set_owners' => false, 'address_fields' => [], 'usage' => false];
-        $this->config += ['keep_debtors_blocked' => false, 'event_timeout' => 5, 'send_contacts' => false];
+        $this->config += ['keep_debtors_blocked' => true, 'event_timeout' => 5, 'send_contacts' => false];
         $this->system = $system;
         $this->log = $log;
     }
@@ -212,7 +212,7 @@ final class PalisadeModule
     /** Says what to do about a token in config.php that can block and unblock anything, and is no longer used. */
     private static function unusedToken(array $result): string
     {
-        $trust = empty($result['trusts_addresses']) ? ' For the suspension page, run on a node: palisade billing trust-addresses TOKEN_NAME' : '';
+        $trust = empty($result['trusts_addresses']) ? ' For the suspension page, run: palisade billing trust-addresses NAME' : '';
 
         return "\"address_token\" has no effect: remove it from config.php, and delete that token.$trust";
     }

@@ -223,7 +223,9 @@ func TestWHMCS(t *testing.T) {
 	}
 	run("vm-2", "terminate", "mail")
 	run("vm-2", "cron")
-	configure(t, filepath.Join(dir, "includes/palisade"), "'keep_debtors_blocked' => true,", "") // as in the config.php of 0.6
+	configure(t, filepath.Join(dir, "includes/palisade"), "'keep_debtors_blocked' => true,", "'no_setting' => true,")
+	run("vm-2", "cron")
+	configure(t, filepath.Join(dir, "includes/palisade"), "'no_setting' => true,", "'keep_debtors_blocked' => false,")
 	run("", "cron")
 
 	// A mistake in config.php must not keep WHMCS from its work.

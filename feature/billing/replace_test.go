@@ -93,7 +93,7 @@ func TestWhichSystemsAreReplaced(t *testing.T) {
 	}{
 		"the debtor has paid meanwhile":   {"", allPaid, "", "shop"},
 		"two of three services":           {"", allPaid[:2], "", "shop"},
-		"a debtor without a row stays":    {"&keep_debtors_blocked=true", allPaid[1:], "a", "shop"},
+		"a debtor without a row stays":    {"", allPaid[1:], "a", "shop"},
 		"one of three services":           {"", allPaid[:1], "a", "root shop"},
 		"other ids":                       {"", []string{"4 a active", "5 b active", "6 c active"}, "a", "root shop"},
 		"other VMs":                       {"", []string{"1 a active", "2 x active", "3 y active"}, "a", "root shop"},

@@ -28,7 +28,7 @@ type reportCmd struct {
 	By                 string        `required:"" enum:"id,name,address" placeholder:"WHAT" help:"What the column vm has: the id, name or address of each VM. Use id if customers choose the names."`
 	Kind               string        `enum:",drop,reject,redirect" default:"" placeholder:"KIND" help:"Kind of the blocks: drop, reject or redirect. Without it, new blocks drop, and existing ones keep their kind."`
 	SetOwners          bool          `help:"Make the account of each service the owner of its VM, unless the platform or staff have named another."`
-	KeepDebtorsBlocked bool          `help:"Keep the block of a suspended service that ends, for as long as its VM exists."`
+	KeepDebtorsBlocked bool          `negatable:"" default:"true" help:"Keep the block of a suspended service that ends, for as long as its VM exists. This is the default."`
 	AllowLifting       int           `placeholder:"N" help:"Let missing rows lift up to N blocks, and end up to N services even if that is more than half of them."`
 	Partial            bool          `help:"The table has only some services, such as one that was just paid. The others stay as they are."`
 	QueriedAt          when.PastFlag `placeholder:"TIME" help:"When the services were read. An older state never replaces a newer one. The default is the file's modification time."`

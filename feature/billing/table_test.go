@@ -13,6 +13,7 @@ import (
 )
 
 const (
+	freeEnded   = "&keep_debtors_blocked=false"
 	tableHeader = "service,account,state,vm\n"
 	// lastOwes has a debtor in its last row, whose VM's id begins with that of another VM.
 	lastOwes = tableHeader + "1,ann,active,a\n2,bob,active,b\n3,cy,suspended,ab\n"
@@ -102,7 +103,7 @@ func TestABrokenTableChangesNothing(t *testing.T) {
 }
 
 func TestATableThatIsCutOffAnywhereFreesNoDebtor(t *testing.T) {
-	for _, options := range []string{"", "&keep_debtors_blocked=true"} {
+	for _, options := range []string{"", freeEnded} {
 		b := shopWithDebtor(t)
 		for end := range len(lastOwes) {
 			b.later(time.Second)
@@ -124,10 +125,10 @@ func TestVanishedRows(t *testing.T) {
 		"not more than half":      {cy, "&allow_lifting=1", "active active suspended", "ab", "2 of 3 services have no row"},
 		"unless that is allowed":  {cy, "&allow_lifting=2", "ended ended suspended", "ab", ""},
 		"history does not count":  {cy + "7,x,ended,c\n8,x,ended,c\n", "", "active active suspended", "ab", "2 of 3 services"},
-		"a debtor stays":          {ann + bob, "", "active active suspended", "ab", "suspended services have no row (3)"},
-		"or ends with its block":  {ann + bob, "&keep_debtors_blocked=true", "active active ended", "ab", ""},
-		"or is freed if allowed":  {ann + bob, "&allow_lifting=1", "active active ended", "", ""},
-		"or by a row":             {ann + bob + "3,cy,cancelled,ab\n", "", "active active ended", "", ""},
+		"a debtor stays":          {ann + bob, freeEnded, "active active suspended", "ab", "suspended services have no row (3)"},
+		"or ends with its block":  {ann + bob, "", "active active ended", "ab", ""},
+		"or is freed if allowed":  {ann + bob, freeEnded + "&allow_lifting=1", "active active ended", "", ""},
+		"or by a row":             {ann + bob + "3,cy,cancelled,ab\n", freeEnded, "active active ended", "", ""},
 		"a payment is no further": {ann + "3,cy,active,ab\n", "", "active ended active", "", ""},
 
 		"an unknown state stays":       {ann + "3,cy,paid,ab\n", "&allow_lifting=9", "active ended suspended", "ab", "unknown state"},
@@ -152,7 +153,7 @@ func TestVanishedRows(t *testing.T) {
 func TestAVanishedDebtorKeepsNoOtherServiceFromEnding(t *testing.T) {
 	b := shopWithDebtor(t)
 	b.sendTable(http.StatusOK, "", "", lastOwes+"4,di,active,c\n")
-	b.sendTable(http.StatusOK, `"vanished":["4"]`, "", tableHeader+"1,ann,active,a\n2,bob,active,b\n")
+	b.sendTable(http.StatusOK, `"vanished":["4"]`, freeEnded, tableHeader+"1,ann,active,a\n2,bob,active,b\n")
 	b.wantStates("active active suspended ended") //nolint:dupword // the states of four services
 }
 

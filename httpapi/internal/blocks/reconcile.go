@@ -23,7 +23,7 @@ type reconcileInput struct {
 	Format        string    `query:"format" enum:"jsonl,table" doc:"Of the body, whatever its Content-Type is. If it is missing, the body has JSON lines"`
 	Complete      bool      `query:"complete" doc:"true: these are all active and suspended services"`
 	Kind          string    `query:"kind" enum:"drop,reject,redirect" doc:"Kind of the blocks. If it is missing, new blocks drop, and existing ones keep their kind"`
-	KeepDebtors   bool      `query:"keep_debtors_blocked" doc:"true: a blocked service that ends stays blocked while its VM exists"`
+	KeepDebtors   bool      `query:"keep_debtors_blocked" doc:"false: a blocked service that ends is unblocked. If it is missing, the block stays while the VM exists"`
 	SetOwners     bool      `query:"set_owners" doc:"true: the client of a service becomes the owner of its VM, unless the platform or staff have named another. With by=name, only if an admin trusts the caller's names"`
 	AllowLifting  int       `query:"allow_lifting" minimum:"0" doc:"How many blocks on VMs without a service may be lifted even if they are more than half of the caller's. For a table, how many blocks its missing rows may lift at all"`
 	AssumedPrefix string    `query:"assumed_prefix" maxLength:"64" doc:"The prefix that the caller has put before VM numbers by default. If the fleet has several for that hypervisor, no service gets a new VM"`
@@ -32,9 +32,10 @@ type reconcileInput struct {
 	request huma.Context
 }
 
-// Resolve keeps the request, so that its body can be read after its parameters were validated.
+// Resolve keeps the request, so that its body can be read after its parameters were validated. It also fills in a default.
 func (in *reconcileInput) Resolve(ctx huma.Context) []error {
 	in.request = ctx
+	in.KeepDebtors = in.KeepDebtors || ctx.Query("keep_debtors_blocked") == ""
 	return nil
 }
 
