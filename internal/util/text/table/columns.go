@@ -51,6 +51,39 @@ func (c Columns) Name(i int) string {
 	return strconv.Itoa(i + 1)
 }
 
+// Title returns the name of a column as the header has it, or "".
+func (c Columns) Title(i int) string {
+	if i < len(c.Names) {
+		return c.Names[i]
+	}
+	return ""
+}
+
+// Mostly reports whether more than half of a column's values pass a test.
+func (c Columns) Mostly(i int, test func(cell string) bool) bool {
+	values, passed := 0, 0
+	for _, row := range c.Rows {
+		if i >= len(row) || IsNull(row[i]) {
+			continue
+		}
+		if values++; test(row[i]) {
+			passed++
+		}
+	}
+	return 2*passed > values
+}
+
+// Unused returns the shortened titles of the first 20 columns that are not among the used ones.
+func (c Columns) Unused(used ...int) (titles []string) {
+	const limit = 20
+	for i, name := range c.Names {
+		if name != "" && !slices.Contains(used, i) && len(titles) < limit {
+			titles = append(titles, fmt.Sprintf("%.40s", name))
+		}
+	}
+	return titles
+}
+
 // Example returns the first cell of a column that has text, shortened; "" if there is none.
 func (c Columns) Example(i int) string {
 	for _, row := range c.Rows {

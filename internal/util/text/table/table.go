@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"unicode"
 
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -170,6 +171,16 @@ func (t *Table) Columns() (c Columns) {
 // IsNull reports whether a cell has no value, as database clients write that.
 func IsNull(cell string) bool {
 	return cell == "" || cell == `\N` || strings.EqualFold(strings.Trim(cell, "()<>"), "null")
+}
+
+// Key reduces a title or a word to one form, so that "Service ID" and "service_id" are the same.
+func Key(cell string) string {
+	return strings.Map(func(r rune) rune {
+		if unicode.IsSpace(r) || strings.ContainsRune("-_.:", r) {
+			return -1
+		}
+		return unicode.ToLower(r)
+	}, cell)
 }
 
 // title matches the usual names of columns in exports of billing systems and panels: "vm", "Host name", "client_id".
