@@ -88,6 +88,9 @@ func TestExportsImportAsTheyAre(t *testing.T) {
 			flags: importCmd{Column: map[string]string{"account": "id", "name": "Kunde"}},
 			file:  "account,id,vm,Kunde,name\n1,2,3,A,B", want: "2/A//",
 		},
+		"a chosen account has no rival": {
+			flags: importCmd{Column: map[string]string{"account": "client_id"}}, file: "id,client_id,name\n1,2,A", want: "2/A//",
+		},
 		"services": {
 			file: "id,service,account,vm,state,email,name,addresses\n7,101,42,web,active,a@example.net,,192.0.2.1\n" +
 				"8,102,42,db,ended,a@EXAMPLE.net,Shop\n#9,103,43,old,ended,b@example.net,,\n10,104,,spare,active,,,\n",
@@ -113,7 +116,8 @@ func TestFurtherTitlesDoNotChangeWhatPlainOnesMean(t *testing.T) {
 	for file, want := range map[string]string{
 		"account,name,company,email\n1,A,Shop,\n2,,Shop,b@example.net": "1/A//\n2//b@example.net/",
 		"id,name,surname,nachname,first_name\n1,,B,C,D\n2,A,,,":        "2/A//",
-		"id,client_id,name\n1,2,A":                                     "1/A//",
+		"id,client_id,name\n1,1,A\n2,NULL,B":                           "1/A//\n2/B//",
+		"id,client,email\n1,Ann Lee,a@example.net":                     "1//a@example.net/",
 		"id,mail,email_address\n1,yes,a@example.net":                   "1//a@example.net/",
 		"id,name,service\n1,A,Cloud":                                   "1/A//",
 		"id,name,\"Notes\nof staff\"\n1,A,":                            "1/A//",
@@ -155,6 +159,10 @@ func TestImportRefusesWhatIsUnclear(t *testing.T) {
 		{file: "42,Quux", want: "no header"},
 		{file: strings.Repeat("title\n", 30) + "id,name\n1,Quux", want: "no header"},
 		{file: "user_id,client_id,name\n1,2,vm", want: "line 1: the columns \"user_id\" and \"client_id\" could both be the account"},
+		{file: "id,client_id,name,email\n1,1,A,\n2,3,Quux,", want: `line 3: the columns "id" and "client_id" differ`},
+		{flags: importCmd{SkipInvalid: true}, file: "ID;Kunde;Name\n1;K2;Quux", want: `"ID" and "Kunde" differ, and could both be the account`},
+		{file: "service,client_id,owner,name\n1,2,3,Quux", want: `"client_id" and "owner" differ`},
+		{file: "id,mail,email_address\n1,quux@example.net,a@example.net", want: `"email_address" and "mail" differ`},
 		{file: "id,service,state,email\n1,2,active,quux@example.net", want: "no column has the account"},
 		{file: "client,name,email\n1,Quux,", want: "no column has the account"},
 		{file: "service,account,vm,state\n1,2,3,active", want: "no column has a name"},

@@ -63,7 +63,7 @@ func Read(in io.Reader, o Options) (*List, error) {
 			}
 			if h != nil {
 				body, first := strings.TrimPrefix(rest[end:], "\n"), number+1+strings.Count(rest[:end], "\n")
-				return &List{Rows: h.rows(newDialect(body, separator, len(h.titles)), body, first), Ignored: h.ignored()}, nil
+				return h.read(newDialect(body, separator, len(h.titles)), body, first)
 			}
 		}
 		rest = rest[len(line):]
@@ -71,16 +71,25 @@ func Read(in io.Reader, o Options) (*List, error) {
 	return nil, cmp.Or(problem, errNoHeader)
 }
 
-// rows reads the text below the header, which begins at a line.
-func (h *header) rows(d dialect, body string, line int) (rows []Row) {
+// read reads the text below the header, which begins at a line.
+func (h *header) read(d dialect, body string, line int) (*List, error) {
+	list := &List{Ignored: h.ignored()}
 	for source := range d.rows(body) {
-		if row := h.row(source, d.cells(source)); row.Err != nil || row.Name+row.Email+row.Language != "" {
-			row.Line = line
-			rows = append(rows, row)
-		}
+		cells := d.cells(source)
+		row := h.row(source, cells)
+		row.Line = line
 		line += 1 + strings.Count(source, "\n")
+		switch {
+		case row.Err != nil:
+			list.Rows = append(list.Rows, row)
+		case row.Name+row.Email+row.Language != "":
+			if err := h.checkRivals(cells); err != nil {
+				return nil, fmt.Errorf("line %d: %w", row.Line, err)
+			}
+			list.Rows = append(list.Rows, row)
+		}
 	}
-	return rows
+	return list, nil
 }
 
 // row returns the zero Row for a line that has no data.

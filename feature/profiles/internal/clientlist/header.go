@@ -5,7 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
-	"unicode"
+
+	"github.com/palisade/palisade/internal/util/text/table"
 )
 
 // The fields that columns can have.
@@ -19,7 +20,7 @@ const (
 	language  = "language"
 )
 
-// synonyms returns other titles of each field, in the form of titleKey: those of WHMCS, FOSSBilling, and German and Russian spreadsheets.
+// synonyms returns other titles of each field, in the form of table.Key: those of WHMCS, FOSSBilling, and German and Russian spreadsheets.
 func synonyms() map[string]string {
 	return map[string]string{
 		account: "id accountid clientid customerid userid clientnumber customernumber kundennummer kundennr kdnr kundenid" +
@@ -34,17 +35,8 @@ func synonyms() map[string]string {
 	}
 }
 
-// titleKey reduces "E-Mail", "e_mail" and "EMail" to one form.
-func titleKey(title string) string {
-	return strings.Map(func(r rune) rune {
-		if unicode.IsSpace(r) || strings.ContainsRune("-_.:", r) {
-			return -1
-		}
-		return unicode.ToLower(r)
-	}, title)
-}
-
-// meaning is the field that a title stands for. If several columns have the field, the one with the highest rank is read.
+// meaning is the field that a title stands for. If several columns have the field, the one with the highest rank is read; see
+// also rival.
 type meaning struct {
 	field string
 	rank  int
@@ -58,7 +50,7 @@ const (
 	rankChosen
 )
 
-// knownTitles returns the meanings of titles, by titleKey. A field for which the user has chosen a title has no other.
+// knownTitles returns the meanings of titles, by table.Key. A field for which the user has chosen a title has no other.
 func knownTitles(chosen map[string]string) (map[string]meaning, error) {
 	known, all := map[string]meaning{}, synonyms()
 	for field, titles := range all {
@@ -71,16 +63,16 @@ func knownTitles(chosen map[string]string) (map[string]meaning, error) {
 				known[title] = meaning{field, rankUsual}
 			}
 		}
-		known[titleKey(field)] = meaning{field, rankOwnName}
+		known[table.Key(field)] = meaning{field, rankOwnName}
 	}
 	for field, title := range chosen {
 		if all[field] == "" {
 			return nil, fmt.Errorf("--column: there is no field %q; want one of %s", field, strings.Join(slices.Sorted(maps.Keys(all)), ", "))
 		}
-		if known[titleKey(title)].rank == rankChosen {
+		if known[table.Key(title)].rank == rankChosen {
 			return nil, fmt.Errorf("--column: %q can't be the column of two fields", title)
 		}
-		known[titleKey(title)] = meaning{field, rankChosen}
+		known[table.Key(title)] = meaning{field, rankChosen}
 	}
 	return known, nil
 }
@@ -89,16 +81,17 @@ func knownTitles(chosen map[string]string) (map[string]meaning, error) {
 type header struct {
 	titles      []string
 	columns     map[string]int // by field
-	lastUsed    int            // the highest of columns
-	ofServices  bool           // the rows are services, so the column id may not be the account
-	escapesHTML bool           // the columns are those of WHMCS's database, which stores "&" as "&amp;"
+	rivals      []rival
+	lastUsed    int  // the highest of columns
+	ofServices  bool // the rows are services, so the column id may not be the account
+	escapesHTML bool // the columns are those of WHMCS's database, which stores "&" as "&amp;"
 }
 
 // readHeader returns nil if the cells are not a usable header. The error says what is wrong with cells that are clearly meant as one.
 func readHeader(titles []string, known map[string]meaning) (*header, error) {
 	keys := make([]string, len(titles))
 	for i, title := range titles {
-		keys[i] = titleKey(title)
+		keys[i] = table.Key(title)
 	}
 	h := &header{titles: titles, columns: map[string]int{}}
 	h.ofServices = slices.ContainsFunc(keys, func(key string) bool {
@@ -128,6 +121,7 @@ func readHeader(titles []string, known map[string]meaning) (*header, error) {
 		h.columns[field], h.lastUsed = columns[0], max(h.lastUsed, columns[0])
 	}
 	h.readNameAsSurname(keys)
+	h.findRivals(keys, known)
 	return h, nil
 }
 
