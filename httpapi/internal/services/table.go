@@ -33,7 +33,9 @@ type Table struct {
 // ParseTable reads the rows of a table that has a header. A row that is not understood becomes a service with a problem. unterminated
 // says that the text ends within the last row's line.
 func ParseTable(t *table.Table, unterminated bool) (*Table, error) {
-	columns, err := columnsOf(t.Cells(nil, *t.Header))
+	all := t.Columns()
+	all.Names = t.Cells(nil, *t.Header) // also those of a very wide table
+	columns, err := columnsOf(all)
 	if err != nil {
 		return nil, err
 	}
@@ -43,6 +45,9 @@ func ParseTable(t *table.Table, unterminated bool) (*Table, error) {
 	for line, cells := range t.Records() {
 		if !slices.ContainsFunc(cells, func(cell string) bool { return cell != "" }) || slices.Equal(cells, columns.names) {
 			continue
+		}
+		if err := columns.checkRivals(cells, line); err != nil {
+			return nil, err
 		}
 		s, aligned := columns.service(cells, line)
 		last = s.ID
@@ -120,7 +125,7 @@ func (c *columns) service(cells []string, line int) (s ReportedService, aligned 
 
 // stateOf translates the states that billing systems write. It returns "" for an unknown one.
 func stateOf(cell string) string {
-	switch plainWord(cell) {
+	switch table.Key(cell) {
 	case "active", "failedrenew":
 		return syncstate.Active
 	case "suspended":

@@ -24,6 +24,10 @@ func TestRowsOfATable(t *testing.T) {
 		{"plain", header + "1,ann,a,active,x\n", "1/ann/a/active[x]", 0},
 		{"any order and spelling", "VM ID,Status,ips,Service-ID,client_id\na,ACTIVE,x,1,ann\n", "1/ann/a/active[x]", 0},
 		{"exact names come first", "service,client,account,vm,status,state\n1,Ann Lee,ann,a,on,active\n", "1/ann/a/active", 0},
+		{"also if others differ", "service,account,userid,vm,status,state\n1,7,8,a,Active,Suspended\n", "1/7/a/suspended", 0},
+		{"guesses that agree", "service,client_id,userid,customer,vm,domainstatus,status,suspended\n1,7,7,Ann,a,Terminated,ended,0\n",
+			"1/7/a/ended", 0},
+		{"a name like a state", "service,vm,status,name\n1,a,active,Suspended\n2,b,active,Bob\n", "1//a/active 2//b/active", 0},
 		{"no column keeps the addresses", "service,vm,state\n1,a,active\n", "1//a/active", 0},
 		{"empty cells and NULL", header + "1,,,active,\n2,NULL,\\N,active,NULL\n", "1///active[] 2///active[]", 0},
 		{"separators of addresses", header + "1,ann,a,active,\"p q,r;s|t\nu\"\n", "1/ann/a/active[p q r s t u]", 0},
@@ -94,9 +98,16 @@ func TestRefusedTables(t *testing.T) {
 		"service,server,state\n1,a,active\n":          "no column is called vm",
 		"service,vm\n1,a\n":                           "no column is called state",
 		"Service,Service ID,vm,state\nS,1,a,active\n": `"Service" and "Service ID" could both be the service`,
-		"service,vm,state\n":                          "has no services",
-		"service,vm,state\n1,a,pending\n":             "has no services",
-		"service,vm,state\n" + tooMany.String():       "more than 100000",
+		"service,account,vm,domainstatus,status\n1,7,a,Active,Active\n2,8,b,Suspended,Active\n": `"status" and "domainstatus" could ` +
+			`both be the state, and line 3 has "Active" and "Suspended"`,
+		"service,vm,status,billing\n1,a,Active,Suspended\n":          `"status" and "billing"`,
+		"service,vm,status,suspended\n1,a,Active,1\n":                `"status" and "suspended"`,
+		"service,vm,state,client,userid\n1,a,active,Ann,7\n":         `"client" and "userid" could both be the account`,
+		"service,vm,state,account_id,client_id\n1,a,active,1,7\n":    `"account_id" and "client_id"`,
+		"service,vm,state,ip_addresses,ips\n1,a,active,,192.0.2.7\n": `"ip_addresses" and "ips"`,
+		"service,vm,state\n":                    "has no services",
+		"service,vm,state\n1,a,pending\n":       "has no services",
+		"service,vm,state\n" + tooMany.String(): "more than 100000",
 	} {
 		if _, err := parseText(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%.50q: %v, want %s", text, err, want)
