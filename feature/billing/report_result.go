@@ -51,13 +51,11 @@ type reportResult struct {
 // text says what the report has done, or would do.
 func (r *reportResult) text(queriedAt time.Time) string {
 	var notes, refused, problems, owners, blocks []string
-	if r.DryRun {
-		for _, title := range r.Titles {
-			notes = append(notes, "skipped as a title: "+title)
-		}
-		if len(r.IgnoredColumns) > 0 {
-			notes = append(notes, "ignored columns: "+strings.Join(r.IgnoredColumns, ", "))
-		}
+	for _, title := range r.Titles {
+		notes = append(notes, "skipped as a title: "+title)
+	}
+	if len(r.IgnoredColumns) > 0 {
+		notes = append(notes, "ignored columns: "+strings.Join(r.IgnoredColumns, ", "))
 	}
 	var outdated []string
 	for _, s := range r.Services {

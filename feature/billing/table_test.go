@@ -184,3 +184,11 @@ func TestOnlyTheParameterMakesABodyATable(t *testing.T) {
 	b.want(http.StatusOK, `"blocked":1`, http.MethodPost, lines, "shop-token", `{"id":"1","vm":"a","state":"suspended"}`)
 	b.want(http.StatusOK, `"refused":0`, http.MethodPost, lines, "shop-token", "")
 }
+
+func TestAReportNamesTheOwnersThatItChanges(t *testing.T) {
+	b := newShop(t)
+	const options = "&set_owners=true"
+	b.sendTable(http.StatusOK, `"vm":"a","new_owner":"ann"`, options, tableHeader+"1,ann,active,a\n")
+	b.sendTable(http.StatusOK, `"services":[]`, options, tableHeader+"1,ann,active,a\n")
+	b.sendTable(http.StatusOK, `"vm":"a","new_owner":"bob"`, options, tableHeader+"1,bob,active,a\n")
+}

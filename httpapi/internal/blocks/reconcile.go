@@ -79,7 +79,7 @@ func (s *Resource) reconcile(ctx context.Context, in *reconcileInput) (*reconcil
 	}
 	r := &reconcileRun{
 		syncRun:  syncRun{s: s, ctx: ctx, in: options, like: like, out: wire.SyncResult{DryRun: in.DryRun, Results: []wire.BulkResult{}}},
-		refusals: map[string]string{}, asked: map[string]bool{}, platformOwns: map[string]bool{},
+		refusals: map[string]string{}, asked: map[string]bool{}, platformOwns: map[string]bool{}, newOwners: map[string]string{},
 		report: services.Report{
 			QueriedAt: in.QueriedAt, Complete: in.Complete, ByName: in.By == "name", SetOwners: in.SetOwners,
 			KeepDebtors: in.KeepDebtors, AllowLifting: in.AllowLifting, AssumedPrefix: in.AssumedPrefix,

@@ -34,6 +34,7 @@ func (r *reconcileRun) checkNames(state *syncstate.State) error {
 func (r *reconcileRun) setOwners(v *fsm.View, state *syncstate.State) error {
 	var ops []fsm.Op
 	var refused []string
+	r.nameNewOwners(v)
 	check := r.s.NewMistakeCheck(r.ctx, v)
 	for _, c := range r.plan.Owners {
 		result := &r.plan.Results[c.Result]
@@ -44,7 +45,7 @@ func (r *reconcileRun) setOwners(v *fsm.View, state *syncstate.State) error {
 		case r.in.DryRun:
 			result.NewOwner = c.Client
 		default:
-			ops = append(ops, c.Op())
+			ops, r.newOwners[result.ID] = append(ops, c.Op()), c.Client
 		}
 	}
 	if len(refused) > 0 {
@@ -58,6 +59,16 @@ func (r *reconcileRun) setOwners(v *fsm.View, state *syncstate.State) error {
 		return err
 	}
 	return errOvertaken
+}
+
+// nameNewOwners adds to the plan's results the changes of owners that earlier plans have made. Their writes may have been refused.
+func (r *reconcileRun) nameNewOwners(v *fsm.View) {
+	for i := range r.plan.Results {
+		result := &r.plan.Results[i]
+		if vm, known := v.VM(result.VM); known && vm.ConfirmedOwner() == r.newOwners[result.ID] {
+			result.NewOwner = vm.ConfirmedOwner()
+		}
+	}
 }
 
 // ownerRefusal returns why a change can't be made, or "". It applies the checks of PUT /v1/vms/{id}.

@@ -35,6 +35,8 @@ type reconcileRun struct {
 
 	trustsNames, trustsAddresses bool
 	ownersWarning                string // see checkNames
+	// newOwners has the owners that earlier plans of the request have proposed, by service.
+	newOwners map[string]string
 }
 
 func (r *reconcileRun) applyReport(changes *syncPlan) error {
@@ -227,7 +229,7 @@ func (r *reconcileRun) result() services.ReconcileResult {
 	}
 	out.Services = []services.ServiceResult{}
 	for _, s := range r.plan.Results {
-		if r.in.DryRun || s.Match != syncstate.Bound || s.Outdated || s.StaleName || s.Problem != "" {
+		if r.in.DryRun || s.Match != syncstate.Bound || s.Outdated || s.StaleName || s.Problem != "" || s.NewOwner != "" {
 			out.Services = append(out.Services, s)
 		}
 		if s.Urgent {

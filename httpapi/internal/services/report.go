@@ -59,7 +59,7 @@ type ServiceResult struct {
 	ID        string          `json:"id" doc:"The service's id in the billing system"`
 	Match     syncstate.Match `json:"match" enum:"bound,shared,none,gone,reassigned,uncertain" doc:"How the service relates to the VM that it names"`
 	VM        string          `json:"vm,omitempty" doc:"Id of the service's VM"`
-	NewOwner  string          `json:"new_owner,omitempty" doc:"In a dry run, the owner that the VM would get"`
+	NewOwner  string          `json:"new_owner,omitempty" doc:"The owner that the report has given the VM, or in a dry run would give it"`
 	StaleName bool            `json:"stale_name,omitempty" doc:"The service's id, name or address for its VM does not lead to that VM"`
 	Outdated  bool            `json:"outdated,omitempty" doc:"The line was ignored, because the fleet has a newer state of the service"`
 	Problem   string          `json:"problem,omitempty" doc:"What is wrong with the service"`
@@ -69,7 +69,7 @@ type ServiceResult struct {
 // ReconcileResult is the answer to a report.
 type ReconcileResult struct {
 	wire.SyncResult
-	Services []ServiceResult `json:"services" nullable:"false" doc:"The services that are not simply bound to a VM; in a dry run, all"`
+	Services []ServiceResult `json:"services" nullable:"false" doc:"The services that are not simply bound to a VM, or whose VM got a new owner; in a dry run, all"`
 	Missing  []string        `json:"missing,omitempty" nullable:"false" doc:"Ids of services that a complete report left out. They stay as they are until they are reported as ended"`
 	Warnings []string        `json:"warnings,omitempty" nullable:"false" doc:"Problems that concern no single service"`
 	Replaced []string        `json:"replaced,omitempty" nullable:"false" doc:"Tokens and users that have reported the same services before. Their blocks now follow the caller's reports"`
