@@ -184,3 +184,18 @@ func TestOnlyANewVMJoinsABlockedAccount(t *testing.T) {
 	b.cronWithOwners("ann", "bob", "cy", "ann")
 	b.wantOwners("- bob cy ann", "blocked for another reason")
 }
+
+func TestNoReportByStaffTakesAVMFromABlockedAccount(t *testing.T) {
+	b := newShop(t)
+	report := func(client, says string) {
+		b.later(time.Second)
+		query := "?by=id&complete=true&set_owners=true&queried_at=" + b.now.UTC().Format(time.RFC3339Nano)
+		line := fmt.Sprintf(`{"id":"1","client":%q,"vm":"a","state":"active"}`, client)
+		b.want(http.StatusOK, says, http.MethodPost, servicesPath+query, apitest.Tokens()["staff"], line)
+	}
+	report("ann", `"new_owner":"ann"`)
+	b.f.Apply(fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Reason: fsm.ReasonAbuse})
+	report("Ann", "account ann is blocked for another reason")
+	b.f.Apply(fsm.LiftBlock{ID: "b1"})
+	report("Ann", `"new_owner":"Ann"`)
+}

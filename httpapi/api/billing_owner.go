@@ -49,6 +49,25 @@ func (p *MistakeCheck) OwnerRefusal(vm *fsm.VM, owner string, sameService bool) 
 	return p.mayCutOff(vm, owner)
 }
 
+// BlockEndedByTransfer says which block for a reason other than unpaid would stop applying to a VM if it got another owner, or returns "".
+// sameService is as in fsm.DeclareVM.
+func BlockEndedByTransfer(v *fsm.View, vm *fsm.VM, sameService bool) string {
+	if owner := vm.ConfirmedOwner(); owner != "" {
+		for b := range v.OpenOn(fsm.Target{Account: owner}) {
+			if b.Reason != fsm.ReasonUnpaid {
+				return "account " + owner + " is blocked for another reason"
+			}
+		}
+	}
+	if holdsBlockedAddress(v, vm) {
+		return "one of its addresses is blocked while its owner has it"
+	}
+	if why := endsRestriction(v, vm, sameService); why != "" {
+		return "it " + why
+	}
+	return ""
+}
+
 // newVMTime is how long a VM may wait for its first owner. Some billing systems report only once a day.
 const newVMTime = 48 * time.Hour
 

@@ -71,7 +71,8 @@ func (r *reconcileRun) nameNewOwners(v *fsm.View) {
 	}
 }
 
-// ownerRefusal returns why a change can't be made, or "". It applies the checks of PUT /v1/vms/{id}.
+// ownerRefusal returns why a change can't be made, or "". It applies the checks of PUT /v1/vms/{id}, and lets no report
+// free an abuser.
 func (r *reconcileRun) ownerRefusal(v *fsm.View, check *api.MistakeCheck, c *services.OwnerChange) string {
 	if why := cmp.Or(c.Refusal, r.refusals[c.VM.ID]); why != "" {
 		return why
@@ -89,6 +90,9 @@ func (r *reconcileRun) ownerRefusal(v *fsm.View, check *api.MistakeCheck, c *ser
 	if p != nil {
 		r.refusals[c.VM.ID] = p.Detail
 		return p.Detail
+	}
+	if why := api.BlockEndedByTransfer(v, c.VM, c.SameService); why != "" { // also in an admin's report, which nobody may have read
+		return why + "; if the change is right, make it with palisade vm set"
 	}
 	return ""
 }
