@@ -252,3 +252,13 @@ func TestSyncNamesAVMThatIsNotCutOff(t *testing.T) {
 		})
 	}
 }
+
+func TestARespelledAccountKeepsItsBlock(t *testing.T) {
+	for cell, account := range map[string]string{"1.043": "1043", "1044.0": "1044", "42": "0042", "1.23457E+11": "123456789012"} {
+		s := newSyncing(t)
+		s.put("names=account", "a1", "a2", account)
+		if r := s.put("names=account&allow_lifting=9", "a1", "a2", cell); r.Refused != 1 || r.Blocked+r.Lifted != 0 {
+			t.Errorf("%s: %+v", cell, r)
+		}
+	}
+}

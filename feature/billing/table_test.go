@@ -192,3 +192,24 @@ func TestAReportNamesTheOwnersThatItChanges(t *testing.T) {
 	b.sendTable(http.StatusOK, `"services":[]`, options, tableHeader+"1,ann,active,a\n")
 	b.sendTable(http.StatusOK, `"vm":"a","new_owner":"bob"`, options, tableHeader+"1,bob,active,a\n")
 }
+
+func TestARespelledAccountChangesNoOwner(t *testing.T) {
+	const options, formatted = "&set_owners=true", "a spreadsheet has formatted"
+	for _, c := range []struct{ account, cell, problem string }{
+		{"1043", "1.043", formatted}, {"1043", `"1,043.00"`, formatted}, {"1043", "1\u00a0043", formatted}, {"1044", "1044.0", formatted},
+		{"123456789012", "1.23457E+11", formatted}, {"0042", "42", formatted},
+		{"1043", "None", ""}, {"1043", "NaN", ""}, {"1.043", "1.043", ""},
+	} {
+		t.Run(c.cell, func(t *testing.T) {
+			b := newShop(t)
+			b.f.Apply(fsm.DeclareVM{ID: "a", Owner: c.account})
+			b.sendTable(http.StatusOK, `"blocked":1`, options, tableHeader+"1,"+c.account+",suspended,a\n")
+			b.sendTable(http.StatusOK, `"lifted":1`, options, tableHeader+"1,"+c.cell+",active,a\n")
+			b.wantOwners(c.account+" - -", c.problem)
+			if c.problem != "" { // the account's next VM must not escape its blocks either
+				b.sendTable(http.StatusOK, `"refused":1`, options, tableHeader+"1,"+c.account+",active,a\n2,"+c.cell+",active,b\n")
+				b.wantOwners(c.account+" - -", c.problem)
+			}
+		})
+	}
+}

@@ -24,6 +24,7 @@ type syncMatch struct {
 	// doubtTargets and doubtWords are what refused lines may mean. The words are in lower case.
 	doubtTargets map[fsm.Target]bool
 	doubtWords   map[string]bool
+	respelled    table.Respelled
 	// understood and strange count the lines that name something in the fleet, and those that do not. newAccounts counts accounts that are
 	// blocked although the fleet does not know them.
 	understood, strange, newAccounts int
@@ -57,7 +58,12 @@ func (m *syncMatch) target(l syncLine) (fsm.Target, *wire.Problem) {
 	meanings, earlier := m.candidates(l)
 	var p *wire.Problem
 	switch {
-	case len(meanings) == 0 && m.accounts && !m.vms() && accountID.MatchString(l.text) &&
+	case len(meanings) == 0 && m.accounts && table.IsRespelled(l.text, m.isAccount):
+		m.strange++
+		m.respelled.Add(l.text)
+		return fsm.Target{}, api.RefuseField("body", l.text, "%q is not an account of this fleet, and looks like a number that a "+
+			"spreadsheet has formatted; export the column as text", api.Echo(l.text))
+	case len(meanings) == 0 && m.accounts && !m.vms() && accountID.MatchString(l.text) && !table.IsMissing(l.text) &&
 		(!l.title || strings.ContainsAny(l.text, "0123456789@")):
 		m.newAccounts++
 		return fsm.Target{Account: l.text}, nil
@@ -155,6 +161,9 @@ func (m *syncMatch) doubt(line string, meanings []fsm.Target) {
 
 // doubted reports whether a refused line may mean a target.
 func (m *syncMatch) doubted(t fsm.Target) bool {
+	if m.respelled.MayStandFor(t.Account) {
+		return true
+	}
 	names := []string{cmp.Or(t.VM, t.Account, t.String())}
 	if vm, known := m.view.VM(t.VM); known {
 		names = append(names, vm.Name)

@@ -96,6 +96,9 @@ func (c *columns) service(cells []string, line int) (s ReportedService, aligned 
 		return cells[column]
 	}
 	s = ReportedService{ID: cell(c.id), Client: cell(c.account), VM: cell(c.vm), State: stateOf(cell(c.state))}
+	if table.IsMissing(s.Client) {
+		s.Client = ""
+	}
 	// A lost or additional separator shifts all later cells. So a known state shows that the cells before it are in their columns.
 	surplus := len(cells) - len(c.names)
 	aligned = surplus == 0 || s.State != "" && c.state > max(c.id, c.account, c.vm)
@@ -150,7 +153,7 @@ func addressesIn(cells []string) []string {
 			cell = strings.ReplaceAll(cell, escape, " ")
 		}
 		for word := range strings.FieldsFuncSeq(cell, isSeparator) {
-			if word = text.Trim(word); !table.IsNull(word) {
+			if word = text.Trim(word); !table.IsMissing(word) {
 				addresses = append(addresses, word)
 			}
 		}

@@ -24,6 +24,15 @@ func reconcileTable(fleet Fleet, report *Report) *Plan {
 		}
 	}
 	p.report.Services = slices.DeleteFunc(slices.Clone(report.Services), p.isHistory)
+	if warning := p.dropRespelledAccounts(); warning != "" {
+		return withWarning(p.plan(), "%s", warning)
+	}
+	return p.plan()
+}
+
+// plan returns the plan in which as many vanished services end as is safe.
+func (p *tablePlanner) plan() *Plan {
+	report := &p.report
 	plan := p.planEnding(nil)
 	if p.isCutOff(plan) {
 		if last := p.lastRow(); last != nil {

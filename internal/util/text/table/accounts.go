@@ -63,8 +63,23 @@ func IsRespelled(cell string, exists func(id string) bool) bool {
 	return false
 }
 
-// MayStandFor reports whether a respelled cell may have been an id.
-func MayStandFor(respelled, id string) bool {
+// Respelled is a set of cells for which IsRespelled is true. The zero value is empty.
+type Respelled struct {
+	numbers map[string]bool
+	rounded bool // a cell has lost digits, so it may have been any number
+}
+
+// Add adds a cell.
+func (r *Respelled) Add(cell string) {
+	if r.numbers == nil {
+		r.numbers = map[string]bool{}
+	}
+	r.numbers[plainNumber(cell)] = true
+	r.rounded = r.rounded || roundedNumber.MatchString(cell)
+}
+
+// MayStandFor reports whether one of the cells may have been an id.
+func (r *Respelled) MayStandFor(id string) bool {
 	number := plainNumber(id)
-	return number != "" && (number == plainNumber(respelled) || roundedNumber.MatchString(respelled))
+	return number != "" && (r.rounded || r.numbers[number])
 }
