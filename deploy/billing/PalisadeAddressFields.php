@@ -27,12 +27,13 @@ final class PalisadeAddressFields
         foreach ($ids as $id) {
             try {
                 $values = array_filter(array_map(static fn (Closure $read) => $read($id), $readers), [self::class, 'isSet']);
-                $text = implode(' ', array_map(static fn ($value): string => implode(' ', (array) $value), $values));
+                $text = implode("\n", array_map(static fn ($value): string => implode("\n", (array) $value), $values));
             } catch (Throwable $e) { // only this service is affected
                 $failures[] = "service $id: " . ($e->getMessage() ?: get_class($e));
                 continue;
             }
             if ($values !== []) {
+                $text = preg_replace('/(?<=[\da-f:]) *(?:-|–|—) *(?=[a-f]*[\d:])/i', '-', $text); // a range stays one entry
                 $addresses[$id] = array_values(array_unique(preg_split('/[ \t\r\n,;]+/', $text, -1, PREG_SPLIT_NO_EMPTY)));
             }
         }

@@ -88,6 +88,13 @@ func TestWHMCSReportsAddresses(t *testing.T) {
 	s.check("gone or powered off\n\nservice 1 has no value")
 }
 
+func TestWHMCSReportsARangeWhole(t *testing.T) {
+	t.Parallel()
+	f, server := newSeller(t)
+	newAddressShop(t, f, server).run("create vm-1 ip=203.0.113.1 ips=203.0.113.4%20-%20203.0.113.7", "")
+	wantReported(t, f, "1", "203.0.113.1 203.0.113.4/30")
+}
+
 func TestAFieldThatCannotBeReadRemovesNoAddress(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ settings, log, second string }{

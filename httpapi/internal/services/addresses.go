@@ -2,8 +2,13 @@ package services
 
 import (
 	"encoding/json"
+	"net/netip"
 
+	"go4.org/netipx"
+
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/syncstate"
+	"github.com/palisade/palisade/internal/util/networks"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -18,6 +23,26 @@ func (l *addressList) UnmarshalJSON(data []byte) error {
 		l.addresses = nil
 	}
 	return nil
+}
+
+// expandRanges replaces each range by its prefixes. A range beyond one /24 or /48 may be a typo. It stays, and is refused as an address.
+func expandRanges(addresses []string) []string {
+	expanded := addresses[:0:0] // nil stays nil
+	for _, address := range addresses {
+		first, last, isRange := networks.Cut(address, "-", "–", "—")
+		bits := syncstate.WidestIPv6
+		if first.Is4() {
+			bits = syncstate.WidestIPv4
+		}
+		if !isRange || last.Less(first) || !netip.PrefixFrom(first, bits).Contains(last) || len(expanded) > syncstate.MaxAddresses {
+			expanded = append(expanded, address)
+			continue
+		}
+		for _, p := range netipx.IPRangeFrom(first, last).Prefixes() {
+			expanded = append(expanded, fsm.Target{Prefix: p}.String())
+		}
+	}
+	return expanded
 }
 
 // takeAddresses stores the addresses of the current lines with their services. The leader gives them to the VMs; see feature/billing.

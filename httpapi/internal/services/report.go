@@ -143,7 +143,7 @@ func (s *ReportedService) finish() {
 	if s.State == unmanaged {
 		s.VM = ""
 	}
-	s.Client = text.Trim(s.Client)
+	s.Client, s.Addresses = text.Trim(s.Client), expandRanges(s.Addresses)
 	s.VM, s.Note, s.Error = text.Trim(s.VM), shorten(s.Note, fsm.MaxNoteBytes), shorten(s.Error, fsm.MaxNameBytes)
 }
 

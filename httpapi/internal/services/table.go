@@ -20,6 +20,9 @@ const pending = "pending"
 // formulaError matches what spreadsheets write for a failed formula, such as #N/A or #REF!.
 var formulaError = regexp.MustCompile(`^#(\pL/\pL|[\pL/0]{1,12}[!?])$`)
 
+// rangeDash matches the dash of a range with the spaces around it. A dash at the beginning of a line is a bullet.
+var rangeDash = regexp.MustCompile(`([[:xdigit:]:])\pZ*[-–—]\pZ*([[:xdigit:]]*[\d:])`)
+
 // Table is a report in the form of a table.
 type Table struct {
 	Services       []ReportedService
@@ -150,8 +153,9 @@ func addressesIn(cells []string) []string {
 	addresses := []string{}
 	for _, cell := range cells {
 		for _, escape := range []string{`\n`, `\r`, `\t`} {
-			cell = strings.ReplaceAll(cell, escape, " ")
+			cell = strings.ReplaceAll(cell, escape, "\n")
 		}
+		cell = rangeDash.ReplaceAllString(cell, "$1-$2")
 		for word := range strings.FieldsFuncSeq(cell, isSeparator) {
 			if word = text.Trim(word); !table.IsMissing(word) {
 				addresses = append(addresses, word)

@@ -17,8 +17,11 @@ import (
 // MaxAddresses is the number of addresses and prefixes that count for one service.
 const MaxAddresses = 64
 
-// A mistyped prefix must not claim the addresses of a whole data center.
-const widestIPv4, widestIPv6 = 24, 48
+// The shortest prefix lengths. A mistyped prefix must not claim the addresses of a whole data center.
+const (
+	WidestIPv4 = 24
+	WidestIPv6 = 48
+)
 
 const withAddresses = "addresses" // the only key of servicesWithAddresses
 
@@ -95,9 +98,9 @@ func parseAddress(word string) (netip.Prefix, error) {
 		return netip.PrefixFrom(a.Unmap(), a.Unmap().BitLen()), nil
 	}
 	p, err := netip.ParsePrefix(word)
-	widest := widestIPv6
+	widest := WidestIPv6
 	if p.Addr().Is4() {
-		widest = widestIPv4
+		widest = WidestIPv4
 	}
 	switch {
 	case err != nil:
