@@ -47,6 +47,10 @@ func TestSyncReadsExports(t *testing.T) {
 		"comments":               {"", "# unpaid\n-- of today\nweb # invoice 7\nmail\nshop\n"},
 		"a column by its name":   {"column=Unpaid", "unpaid,other\nweb,db\nmail,db\nshop,db\n"},
 		"a column by its number": {"column=2", "db,web\ndb,mail\ndb,shop\n"},
+		"only debtors":           {"", "vm,domainstatus,status\nweb,Suspended,Active\nmail,Suspended,Active\nshop,Terminated,Closed\n"},
+		"overdue invoices":       {"", "vm,status,invoice\nweb,Active,Unpaid\nmail,Active,Overdue\nshop,Active,Unpaid\n"},
+		"a client called Active": {"", "vm,name\nweb,Active\nmail,Bob\nshop,Cy\n"},
+		"names beside numbers":   {"", "vm_id,hostname\n101,web\n102,mail\n103,shop\n"},
 		"ids with owners":        {"by=id&column=vm&owner_column=client", "vm,client\nvm-1,7\nvm-2,8\nvm-3,NULL\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -73,6 +77,13 @@ func TestSyncChangesNothingByAFileThatIsNotUnderstood(t *testing.T) {
 		"two columns with VMs":   {"", "web,db\nmail,shop\n", "column 1 (web) and column 2 (db) have names"},
 		"no column with VMs":     {"", "7,a\n8,b\n", "none has anything that the fleet knows"},
 		"a missing column":       {"column=vm", "host,due\nweb,7\n", `there is no column "vm"`},
+		"a table of services": {"by=id", "service,vm,state\n17,vm-1,Suspended\n18,vm-2,Active\n",
+			`line 3 has "Active" in column 3 "state", but a sync blocks all of column 2 "vm"`},
+		"also with a column":     {"column=vm", "vm,domainstatus\nmail,Active\n", `column 2 "domainstatus"`},
+		"or without a header":    {"", "web\tSuspended\nmail\tActive\n", `line 2 has "Active" in column 2`},
+		"or with yes and no":     {"", "vm,suspended\nweb,1\nmail,0\n", `line 3 has "0" in column 2 "suspended"`},
+		"VMs in another column":  {"", "vm,backup\nwww,mail\n", `in column 2 "backup" (mail), but the header points to column 1 "vm"`},
+		"accounts in another":    {"names=account", "invoice,client\n1001,\n", `points to column 2 "client"`},
 		"ids without the prefix": {"by=id", "1\n2\n", "as in vm-1"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -261,4 +272,16 @@ func TestARespelledAccountKeepsItsBlock(t *testing.T) {
 			t.Errorf("%s: %+v", cell, r)
 		}
 	}
+}
+
+func TestAColumnOfAccountsDoesNotWinOverOneOfVMs(t *testing.T) {
+	s := newSyncing(t)
+	s.f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "ann"})
+	const table = "client,vm\nann,deleted\n"
+	s.send(422, "", table).Body.Close()
+	s.want("")
+	if r := s.put("names=account", table); !slices.Equal(r.IgnoredColumns, []string{"vm"}) {
+		t.Errorf("the ignored columns are %q", r.IgnoredColumns)
+	}
+	s.want("account ann")
 }

@@ -42,10 +42,9 @@ type reportResult struct {
 		Problem  string `json:"problem"`
 		Urgent   bool   `json:"urgent"`
 	} `json:"services"`
-	Vanished       []string `json:"vanished"`
-	IgnoredColumns []string `json:"ignored_columns"`
-	Warnings       []string `json:"warnings"`
-	Replaced       []string `json:"replaced"`
+	Vanished []string `json:"vanished"`
+	Warnings []string `json:"warnings"`
+	Replaced []string `json:"replaced"`
 }
 
 // text says what the report has done, or would do.

@@ -13,6 +13,8 @@ type SyncResult struct {
 	Results []BulkResult `json:"results" nullable:"false" doc:"One for each change and each refused line; line is 0 for a lift"`
 	Titles  []string     `json:"titles,omitempty" nullable:"false" doc:"Lines above the entries that were skipped as titles, at most 5"`
 
+	IgnoredColumns []string `json:"ignored_columns,omitempty" nullable:"false" doc:"The table's other columns, at most 20"`
+
 	NotCutOff    []NotCutOff    `json:"not_cut_off,omitempty" nullable:"false" doc:"Running VMs that the list names and whose packets may still pass, at most 100"`
 	StillBlocked []StillBlocked `json:"still_blocked,omitempty" nullable:"false" doc:"Running VMs whose block was lifted and whose packets are still stopped, at most 100"`
 	Unconfirmed  []string       `json:"unconfirmed,omitempty" nullable:"false" doc:"Live nodes that have not confirmed the blocks in time"`

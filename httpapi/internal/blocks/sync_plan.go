@@ -25,6 +25,7 @@ type syncPlan struct {
 	order  []*fsm.Block                // the same in the order of their creation
 
 	titles  []string           // skipped lines above the entries
+	ignored []string           // titles of the unused columns
 	entries int                // lines of the list
 	present map[string]bool    // their digests
 	wanted  map[fsm.Target]int // targets of the lines, with the index of the element that adds or refuses the block; -1: it exists
@@ -46,10 +47,11 @@ func (p *syncPlan) read(body string, names *syncNames, past api.Past) *wire.Prob
 	p.match = newSyncMatch(names)
 	p.recall(past, func(fsm.Target) bool { return true })
 	body, p.titles = withoutTitles(body, p.in, p.match.known)
-	lines, refused := syncLines(body, p.in, p.match.known)
+	lines, ignored, refused := syncLines(body, p.in, p.match)
 	if refused != nil {
 		return refused
 	}
+	p.ignored = ignored
 	if p.state.Parts == 0 { // first run: a block of unknown origin belongs to the sync if the list names its target
 		listed := map[fsm.Target]bool{}
 		for _, l := range lines {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/text"
@@ -66,28 +67,37 @@ func errorMessageIn(number int, line string) *wire.Problem {
 		number, api.Echo(line))
 }
 
-// syncLines returns the entries of a list. known reports whether a text means something in the fleet.
-func syncLines(body string, in *syncInput, known func(string) bool) ([]syncLine, *wire.Problem) {
+// syncLines returns the entries of a list, and the titles of the columns that it does not use.
+func syncLines(body string, in *syncInput, m *syncMatch) (lines []syncLine, ignored []string, p *wire.Problem) {
+	known := m.known
 	t := table.Read(body, func(line string) bool { return in.OwnerColumn == "" && known(line) })
 	for _, r := range t.Rows {
 		if line := text.Trim(r.Text); isErrorMessage(line) && !known(line) {
-			return nil, errorMessageIn(r.Line, line)
+			return nil, nil, errorMessageIn(r.Line, line)
 		}
 	}
 	if t.Header == nil && len(t.Rows) > 0 && isHeader(t.Cells(nil, t.Rows[0]), in, known) {
 		t.TakeHeader()
 	}
 	if len(t.Rows) > MaxElements {
-		return nil, tooManyLines()
+		return nil, nil, tooManyLines()
 	}
 	if len(t.Rows) == 0 {
-		return nil, nil
+		return nil, nil, nil
 	}
-	column, owner, p := syncColumns(t.Columns(), in, known)
+	columns := t.Columns()
+	column, owner, p := syncColumns(columns, in, known)
+	if p == nil && in.Column == "" {
+		p = m.checkGuess(columns, column, owner)
+	}
 	if p != nil {
-		return nil, p
+		return nil, nil, p
 	}
-	lines := make([]syncLine, 0, len(t.Rows))
+	if err := t.CheckNoPayers(in.Reason == fsm.ReasonUnpaid, column, owner); err != nil {
+		return nil, nil, api.RefuseField("body", nil, "%s, but a sync blocks all of %s; nothing was changed. Send a table of services "+
+			"to palisade billing report, or leave out such rows", err, table.Columns{Names: columns.Names}.Describe([]int{column}))
+	}
+	lines = make([]syncLine, 0, len(t.Rows))
 	var cells []string
 	for i, r := range t.Rows {
 		cells = t.Cells(cells, r)
@@ -102,7 +112,7 @@ func syncLines(body string, in *syncInput, known func(string) bool) ([]syncLine,
 			lines = append(lines, l)
 		}
 	}
-	return lines, nil
+	return lines, columns.Unused(column, owner), nil
 }
 
 func withoutComment(cell string, known func(string) bool) string {
@@ -119,44 +129,4 @@ func isHeader(cells []string, in *syncInput, known func(string) bool) bool {
 		return in.Column != "" && !isNumber(in.Column) && strings.EqualFold(cell, in.Column)
 	}
 	return slices.ContainsFunc(cells, chosen) || slices.ContainsFunc(cells, table.IsTitle) && !slices.ContainsFunc(cells, known)
-}
-
-// syncColumns returns the column with the names, and the one with their owners or -1. If the request does not choose the column with the
-// names, syncColumns takes the only one that has names which the fleet knows.
-func syncColumns(c table.Columns, in *syncInput, known func(string) bool) (column, owner int, p *wire.Problem) {
-	var err error
-	owner = -1
-	if in.OwnerColumn != "" {
-		if owner, err = c.Index(in.OwnerColumn); err != nil {
-			return 0, 0, api.RefuseField("query.owner_column", in.OwnerColumn, "%s; nothing was changed", err)
-		}
-	}
-	if in.Column != "" {
-		if column, err = c.Index(in.Column); err != nil {
-			return 0, 0, api.RefuseField("query.column", in.Column, "%s; nothing was changed", err)
-		}
-		return column, owner, nil
-	}
-	having := func(is func(string) bool) []int {
-		return slices.DeleteFunc(c.All(), func(i int) bool {
-			return i == owner || !slices.ContainsFunc(c.Rows, func(row []string) bool { return i < len(row) && row[i] != "" && is(row[i]) })
-		})
-	}
-	filled := having(func(string) bool { return true })
-	switch len(filled) {
-	case 0:
-		return 0, owner, nil
-	case 1:
-		return filled[0], owner, nil
-	}
-	switch candidates := having(known); len(candidates) {
-	case 0:
-		return 0, 0, api.RefuseField("body", nil, "the table has %s, and none has anything that the fleet knows; nothing was changed. "+
-			"Choose one with column=%s", c.Describe(filled), c.Name(filled[0]))
-	case 1:
-		return candidates[0], owner, nil
-	default:
-		return 0, 0, api.RefuseField("body", nil, "%s have names that the fleet knows; nothing was changed. Choose one with column=%s",
-			c.Describe(candidates), c.Name(candidates[0]))
-	}
 }

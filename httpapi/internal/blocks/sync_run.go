@@ -98,7 +98,7 @@ func (r *syncRun) applyList(plan *syncPlan) error {
 		_ = r.record(state, nil, refusal.Detail) // the refusal matters more to the caller, and the next run records it again
 		return refusal
 	}
-	r.out.Titles = plan.titles
+	r.out.Titles, r.out.IgnoredColumns = plan.titles, plan.ignored
 	r.out.Problem, r.out.Kept = refusal, max(0, plan.kept-r.out.Blocked-r.out.Changed) // an earlier attempt may have done some
 	if err := r.commit(plan); err != nil {
 		return err

@@ -74,8 +74,7 @@ type ReconcileResult struct {
 	Warnings []string        `json:"warnings,omitempty" nullable:"false" doc:"Problems that concern no single service"`
 	Replaced []string        `json:"replaced,omitempty" nullable:"false" doc:"Tokens and users that have reported the same services before. Their blocks now follow the caller's reports"`
 
-	Vanished       []string `json:"vanished,omitempty" nullable:"false" doc:"Ids of services that have ended, because a complete table has no row for them"`
-	IgnoredColumns []string `json:"ignored_columns,omitempty" nullable:"false" doc:"The table's other columns, at most 20"`
+	Vanished []string `json:"vanished,omitempty" nullable:"false" doc:"Ids of services that have ended, because a complete table has no row for them"`
 
 	AcceptsAddresses bool `json:"accepts_addresses,omitempty" doc:"Always true: lines may have the field addresses"`
 	TrustsNames      bool `json:"trusts_names,omitempty" doc:"An admin has vouched for the caller's names, so by=name may set owners and addresses"`

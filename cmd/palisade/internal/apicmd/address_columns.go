@@ -1,6 +1,7 @@
 package apicmd
 
 import (
+	"fmt"
 	"regexp"
 	"slices"
 	"strings"
@@ -55,6 +56,22 @@ func (f *addressFile) table(content string) addressTable {
 		}
 	}
 	return t
+}
+
+// checkNoPayers refuses a table of services in which some rows say that they are paid for.
+func (f *addressFile) checkNoPayers(content, reason string) error {
+	if f.structured || len(f.entries) == 0 {
+		return nil
+	}
+	t := table.Read(content, isAddressCell)
+	for len(t.Rows) > 0 && t.Rows[0].Line < f.entries[0].line {
+		t.TakeHeader()
+	}
+	if err := t.CheckNoPayers(reason == "unpaid"); err != nil {
+		return fmt.Errorf("%w, but the addresses of all rows would be blocked; nothing was changed. Send a table of services to "+
+			"palisade billing report, or leave out such rows", err)
+	}
+	return nil
 }
 
 // separatorOf returns the character that separates an address from other cells in the first row of a text, or 0 if there is none.

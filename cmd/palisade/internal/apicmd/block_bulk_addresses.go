@@ -29,6 +29,9 @@ func (c *AddressBlocks) requests(ctx context.Context, g *cli.Globals, raw []byte
 	if err != nil {
 		return nil, nil, cli.Usagef("%w; nothing was changed", err)
 	}
+	if err := file.checkNoPayers(lenientText(raw), c.Reason); err != nil {
+		return nil, nil, cli.UsageError{Err: err}
+	}
 	mayNameVMs := len(file.invalid) > 0 // before the lines with invalid ends are added
 	ends, err := c.readEnds(g, file, lenientText(raw))
 	if err != nil {

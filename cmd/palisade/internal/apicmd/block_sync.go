@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/httpapi/client"
@@ -101,6 +102,9 @@ func (c *BlockSyncCmd) read(g *cli.Globals) ([]byte, lineNumbers, error) {
 	case err != nil, len(file.entries) == 0, !onlyAddresses, !file.needsConversion && encoding == nil:
 		return body, nil, encoding
 	}
+	if err := file.checkNoPayers(lenientText(raw), c.Reason); err != nil { // the API will not see the other columns
+		return nil, nil, err
+	}
 	var converted bytes.Buffer
 	var lines lineNumbers
 	// What a list takes for a title may be the name of a VM, whose block must not be lifted. So the API decides on these lines.
@@ -123,6 +127,9 @@ func syncRefusal(r *client.SyncResult) error {
 
 func (c *BlockSyncCmd) print(g *cli.Globals, r *client.SyncResult) {
 	noteTitles(g, r.Titles)
+	if len(r.IgnoredColumns) > 0 {
+		cli.Printf(g, "ignored columns: %s\n", cli.Clean(strings.Join(r.IgnoredColumns, ", ")))
+	}
 	left := 0
 	for i, one := range r.Results {
 		if i >= mostLines && one.Problem == nil {
