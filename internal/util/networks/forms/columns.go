@@ -20,11 +20,18 @@ func (l *layout) choose(column string, rows [][]string) error {
 	l.chosen = true
 	first, second, two := strings.Cut(column, ",")
 	var err error
-	if l.first, err = l.index(first, rows); err != nil || !two {
+	if l.first, err = l.index(first, rows); err != nil {
 		return err
+	}
+	if !two {
+		return l.checkWhole(rows)
 	}
 	if l.second, err = l.index(second, rows); err != nil {
 		return err
+	}
+	if l.second == l.first { // each range ends where it begins
+		l.second = -1
+		return nil
 	}
 	if l.reach, _ = reaches(rows, l.first, l.second); l.reach == 0 {
 		l.reach = lastAddress
@@ -61,7 +68,7 @@ func (l *layout) find(rows [][]string) error {
 		return l.ambiguous(rows, []int{l.first, next}, "look like networks with their ends, but the name of the second does not say so")
 	case reach != 0 && sure:
 		l.second, l.reach = next, reach
-		return nil
+		return l.checkOtherAddresses(rows, candidates)
 	case reach != 0 && len(candidates) == 1:
 		return l.ambiguous(rows, []int{l.first, next}, "may have addresses with their prefix lengths")
 	case len(candidates) > 1:

@@ -36,7 +36,7 @@ type List interface {
 
 // Read reads the entries of a text in UTF-8 with LF at the end of lines. Column names the column of a table that has the addresses, by its
 // name or number, or two columns: the second has the last address, the netmask or the prefix length. If it is empty, Read finds the column
-// by its content, and returns a ColumnError where that is ambiguous.
+// by its content. It returns a ColumnError where that is ambiguous, or if a single column would cut ranges down to one address.
 func Read(r io.Reader, column string, to List) error {
 	p := parser{in: bufio.NewReaderSize(r, longestLine), column: column, to: to}
 	for {

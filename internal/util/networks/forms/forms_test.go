@@ -299,6 +299,7 @@ func TestWhatCanBeReadInTwoWaysIsAskedAbout(t *testing.T) {
 		{"src,dst\n198.51.100.0,198.51.100.255\n", `column 2 "dst"`, "src,dst", "198.51.100.0/24"},
 		{"24,198.51.100.0\n25,203.0.113.0\n", "column=2,1", "2,1", "198.51.100.0/24 203.0.113.0/25"},
 		{`{"len":24,"ip":"198.51.100.0"}`, "column=ip,len", "ip,len", "198.51.100.0/24"},
+		{"net,len,attacker\n192.0.2.0,24,198.51.100.7\n", `column 3 "attacker"`, "attacker", "198.51.100.7/32"},
 		{"ip,prefix_length\n198.51.100.7,24\n", `"prefix_length"`, "ip", "198.51.100.7/32"},
 	} {
 		got, err := readAny(c.text, "")
@@ -342,5 +343,36 @@ func TestAMissingSizeDoesNotTurnNetworksIntoAddresses(t *testing.T) {
 	got, err := readAny("192.0.2.16,28\n192.0.2.64,26\n198.51.100.8,n/a\n", "")
 	if _, asks := errors.AsType[*ColumnError](err); !asks {
 		t.Errorf("small networks give %s, %v", got, err)
+	}
+}
+
+func TestOneColumnDoesNotCutRangesDownToAnAddress(t *testing.T) {
+	const ranges = "start,end\n192.0.2.10,192.0.2.19\n"
+	for _, c := range []struct{ text, column, asks string }{
+		{ranges, "start", "column=start,end"},
+		{ranges, "end", "column=end,end"},
+		{"ip_from;ip_to\n192.0.2.7;192.0.2.7\n192.0.2.10;192.0.2.19\n", "1", "column=ip_from,ip_to"},
+		{"192.0.2.0;192.0.2.255\n", "1", "column=1,2"},
+		{"network,why,netmask\n192.0.2.0,spam,255.255.255.0\n", "network", "column=network,netmask"},
+		{"network,prefix_length\n192.0.2.0,24\n", "network", "column=network,prefix_length"},
+		{`[{"startIp":"192.0.2.10","endIp":"192.0.2.19"}]`, "startIp", "column=startIp,endIp"},
+		{`{"len":24,"ip":"192.0.2.0"}`, "ip", "column=ip,len"},
+	} {
+		got, err := readAny(c.text, c.column)
+		if _, asks := errors.AsType[*ColumnError](err); !asks || !strings.Contains(err.Error(), c.asks) {
+			t.Errorf("%s with the column %s gives %s, %v", c.text, c.column, got, err)
+		}
+	}
+	for _, c := range []struct{ text, column, want string }{
+		{ranges, "start,start", "192.0.2.10/32"},
+		{"start,end\n192.0.2.7,192.0.2.7\n", "start", "192.0.2.7/32"},
+		{"ip,start,end\n192.0.2.7,2026-01-01,2026-02-01\n", "ip", "192.0.2.7/32"},
+		{"start,end,cidr\n192.0.2.0,192.0.2.255,192.0.2.0/24\n", "cidr", "192.0.2.0/24"},
+		{"start,end,mask,gateway\n192.0.2.0,192.0.2.255,255.255.255.0,192.0.2.1\n", "", "192.0.2.0/24"},
+		{`{"ip":"192.0.2.0","count":24}`, "ip", "192.0.2.0/32"},
+	} {
+		if got, err := readAny(c.text, c.column); got != c.want || err != nil {
+			t.Errorf("%s with the column %s gives %s, %v", c.text, c.column, got, err)
+		}
 	}
 }

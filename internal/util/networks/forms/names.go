@@ -11,6 +11,8 @@ var (
 	lengthName = regexp.MustCompile(`(?i)^((prefix|mask|cidr|net|subnet)[ _-]?)?(len|length|bits|size|mask|prefix|cidr)$`)
 	reachName  = regexp.MustCompile(`(?i)len|bits|size|mask|prefix|cidr|net|count|value|num|addresses|hosts|range|` +
 		`end|last|stop|high|max|broadcast|(^|[ _-])to($|[ _-])|toip|длин|маск|конец|послед`)
+	startName = regexp.MustCompile(`(?i)start|first|begin|(^|[ _-]|ip)(from|low|min)($|[ _-]|ip)|начал|перв`)
+	endName   = regexp.MustCompile(`(?i)last|stop|broadcast|(^|[ _-]|ip|range)(end|to|high|max)($|[ _-]|ip|addr)|конец|конеч|послед`)
 	otherName = regexp.MustCompile(`(?i)(^|[ _-]|src|dst)port|score|confidence|hits|attacks|reports|ttl|time|^(id|asn?)$`)
 	errorName = regexp.MustCompile(`(?i)^(err|errors?([ _-]?(code|message|msg|description))?|fault|exception)$`)
 	// answerName matches the fields in which a server says why it sends no list.
