@@ -75,6 +75,7 @@ func TestReadings(t *testing.T) {
 		{"From: postmaster@example.net\nSubject: Spam from 192.0.2.1 to undeliverable addresses\n\nSource IP: 192.0.2.1", "vm-1"},
 		{from + "Subject: Auto: phishing at 192.0.2.1\n\nRemove it.", "vm-1"},
 		{"time,attacker,ip\n" + at + ",192.0.2.1,198.51.100.9", "unclear: other columns"},
+		{"time,attacker_ip,src_ip\n" + at + ",198.51.100.9,192.0.2.1", "unclear: another address"},
 		{"time,remote_ip,ip\n" + at + ",198.51.100.9,192.0.2.1", "unclear: another address"},
 		{"ip,peer\n192.0.2.1,4711", "vm-1"},
 		{"ip,url\n192.0.2.1,http://192.0.2.2/", "vm-1 port 0; unclear: other columns"},

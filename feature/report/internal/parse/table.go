@@ -21,6 +21,7 @@ var (
 	notInName   = regexp.MustCompile(`\(.*\)|^format:|utc$|[^a-z]`)
 	dateCell    = regexp.MustCompile(`^(?:20\d\d[-/.]|\d\d?[-/. ]\w{1,9}[-/. ]20\d\d)`)
 	otherParty  = regexp.MustCompile(`^(?:remote|client|peer|foreign|attack(?:er|ing)|offend(?:er|ing)|abuser|from)(?:ip|addr|address|host)*$`)
+	offender    = regexp.MustCompile(`^(?:attack(?:er|ing)|offend(?:er|ing)|abuser)(?:ip|addr|address|host)*$`)
 	victimTable = regexp.MustCompile(`(?i)victim|ddos[ _-](?:target|amp)`)
 )
 
@@ -32,7 +33,7 @@ type table struct {
 	zone                                           zone
 	victims                                        bool // it lists the targets of attacks
 	exposures                                      bool // its title says that it lists exposed services
-	otherParty                                     int  // a column such as remote_ip, which leaves open whom the column "ip" means
+	otherParty                                     int  // a second column that may have the offender, as remote_ip beside ip
 }
 
 // nextRow splits off the first row. It returns no cells for a row that is too long or has a cell that is not closed properly, and skips
@@ -77,7 +78,10 @@ func tableWith(line string) *table {
 				date: column("eventdate date"), time: column("timestamp timesource sourcetime eventtime time datetime lastseen seen zeitstempel"),
 				kind: column("reporttype classificationtype category type"),
 				otherParty: slices.IndexFunc(names, func(name string) bool {
-					return strings.HasPrefix(names[source], "ip") && otherParty.MatchString(name)
+					if strings.HasPrefix(names[source], "ip") {
+						return otherParty.MatchString(name)
+					}
+					return name != names[source] && offender.MatchString(name)
 				}),
 			}
 		}
@@ -146,7 +150,8 @@ func (all *tables) addRow(t *table, cells []string, row string) bool {
 	}
 	m := Mention{Address: source.Unmap().WithZone(""), InField: true, Victim: t.victims, Kind: kindNamed(cell(t.kind))}
 	m.Exposed = t.listsExposure(row, m.Kind)
-	m.Ambiguous = len(addressesIn(cell(t.otherParty))) > 0
+	other, _, _ := endpoint(cell(t.otherParty), false)
+	m.Ambiguous = len(addressesIn(cell(t.otherParty))) > 0 && other != source
 	written := cell(t.date) + " " + cell(t.time)
 	if t.date < 0 && t.time < 0 { // the column may have an unknown name
 		written = cell(slices.IndexFunc(cells, dateCell.MatchString))
