@@ -5,7 +5,7 @@
 return [
     // Several nodes: the next one is asked if one does not answer.
     'servers' => ['https://192.0.2.1:8440', 'https://192.0.2.2:8440'],
-    // palisade token create billing --role billing --expires never > billing.token
+    // palisade token create billing --role billing > billing.token
     'token' => '',
     // palisade keys ca show --pem > palisade-ca.pem
     'ca' => __DIR__ . '/palisade-ca.pem',

@@ -45,6 +45,10 @@ func (b *tab) deleteUserWithToken(t *testing.T, l *rig.Rig) {
 	leaver.visit("/access")
 	leaver.click("Create a token")
 	leaver.write("#t-name", "left-behind")
+	for _, c := range [][2]string{{"billing", ""}, {"viewer", "365d"}} {
+		leaver.until("the expiry follows the role "+c[0], `(document.querySelector('dialog input[value=`+c[0]+`]').click(), `+
+			`document.querySelector('#t-exp').value === '`+c[1]+`')`)
+	}
 	leaver.click("Create")
 	leaver.until("the secret is shown", says("dialog", "plt_"))
 	find := func() (found client.Token) {

@@ -25,8 +25,8 @@ func (s *site) startDatabase() {
 // attachClients sets up the programs that call the API.
 func (s *site) attachClients() {
 	node, office := s.nodes[0], s.office
-	node.run(`palisade token create billing --role billing --expires never --from 10.0.0.5 > billing.token
-		palisade token create cron --role billing --expires never > cron.token`)
+	node.run(`palisade token create billing --role billing --from 10.0.0.5 > billing.token
+		palisade token create cron --role billing > cron.token`)
 	node.run(s.guide("guides/access.md#Tokens", 0))
 
 	node.run(s.guide("guides/lists.md#fail2ban", 0) + "cp -r /etc/fail2ban .")

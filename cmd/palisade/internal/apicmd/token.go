@@ -59,7 +59,7 @@ type TokenCreateCmd struct {
 	Name      string   `arg:"" help:"Name: what the token does appears in the audit log as token:NAME."`
 	Role      string   `required:"" sets:"scope" enum:"admin,operator,billing,auditor,viewer,metrics,reporter,blocker" help:"What it may do: admin, operator, billing, auditor, viewer, metrics, reporter or blocker."`
 	From      []string `placeholder:"NETWORK" help:"Addresses and networks that it may be used from, like 203.0.113.0/24; without it, from anywhere."`
-	Expires   *expiry  `sets:"expires_at" placeholder:"TIME" help:"When it expires: +90d from now, a time like 2026-01-31T08:00:00+01:00, or never. Without it, after a year."`
+	Expires   *expiry  `sets:"expires_at" placeholder:"TIME" help:"When it expires: +90d from now, a time like 2026-01-31T08:00:00+01:00, or never. Without it, after a year, but never for the role billing."`
 	IfMissing bool     `help:"If a valid token has this name, role and --from, say so and exit with 0; no secret is printed."`
 }
 
@@ -75,20 +75,29 @@ func (c *TokenCreateCmd) Run(ctx context.Context, t console.Terminal, api *clien
 			}
 		}
 	}
-	ends := time.Now().AddDate(1, 0, 0)
-	if c.Expires != nil {
-		ends = c.Expires.Time
-	}
-	token, err := api.CreateToken(ctx, client.TokenRequest{Name: c.Name, Scope: c.Role, ExpiresAt: ends, From: c.From})
+	token, err := api.CreateToken(ctx, client.TokenRequest{Name: c.Name, Scope: c.Role, ExpiresAt: c.expiresAt(), From: c.From})
 	return cli.Show(t, token, err, func(token *client.NewToken) error {
 		cli.Printf(t, "%s\n", cli.Cell(token.Secret))
-		if c.Expires == nil {
+		switch {
+		case token.ExpiresAt.IsZero():
+		case c.Expires == nil:
 			t.Note("the token %s expires at %s; --expires says when, or never\n", cli.Cell(token.Name), cli.LocalTime(token.ExpiresAt))
-		} else if !token.ExpiresAt.IsZero() {
+		default:
 			t.Note("the token %s expires at %s\n", cli.Cell(token.Name), cli.LocalTime(token.ExpiresAt))
 		}
 		return nil
 	})
+}
+
+// expiresAt returns when the token expires, zero for never.
+func (c *TokenCreateCmd) expiresAt() time.Time {
+	switch {
+	case c.Expires != nil:
+		return c.Expires.Time
+	case c.Role == "billing": // without its token, billing lifts no block, so customers who have paid would stay offline
+		return time.Time{}
+	}
+	return time.Now().AddDate(1, 0, 0)
 }
 
 // sameSources reports whether a token may be used from the same networks as the one that is asked for.

@@ -133,7 +133,7 @@ Example:
     palisade keys gossip rotate --wait 1m`,
 		"token create": `Only the secret is printed to standard output. Examples:
 
-    palisade token create billing --role billing --expires +365d
+    palisade token create billing --role billing > billing.token
     palisade --server https://192.0.2.1:8440 --token-file billing.token block ls`,
 		"user add": `Examples:
 

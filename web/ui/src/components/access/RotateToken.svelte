@@ -11,9 +11,11 @@
     $props();
   let overlap = $state('7d');
   const expires = new TypedTime();
+  let never = $state(false);
   async function rotate() {
-    const at = await expires.resolve();
-    const token = await send<{ secret: string }>('POST', path('tokens', name, 'rotate'), { overlap, ...(at ? { expires_at: at } : {}) });
+    const at = never ? '' : await expires.resolve();
+    const expiry = never ? { never_expires: true } : at ? { expires_at: at } : {};
+    const token = await send<{ secret: string }>('POST', path('tokens', name, 'rotate'), { overlap, ...expiry });
     onrotated(token.secret);
   }
 </script>
@@ -27,5 +29,6 @@
     </select>
   </div>
   {#if overlap === '0s' && lastFrom}<p class="notice warn"><span>{tokenTexts().locksOut} <Name text={lastFrom} max={40} /></span></p>{/if}
-  <TimeField id="t-exp" label={t().access.expires} time={expires} hint={tokenTexts().expiresHint} />
+  <label class="check"><input type="checkbox" bind:checked={never} />{tokenTexts().neverExpires}</label>
+  {#if !never}<TimeField id="t-exp" label={t().access.expires} time={expires} hint={tokenTexts().expiresHint} />{/if}
 </Ask>

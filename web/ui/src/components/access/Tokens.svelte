@@ -38,8 +38,15 @@
   let secret = $state('');
   let name = $state('');
   let scope = $state<Scope>('viewer');
-  const defaultLifetime = '365d'; // as in "palisade token create"
+  /** As in "palisade token create". Without its token, billing would leave customers blocked who have paid. */
+  const defaultLifetime = (role: Scope) => (role === 'billing' ? '' : '365d');
   const expires = new TypedTime();
+  let expiryTyped = false;
+  /** Changes the role, and with it the expiry, unless the admin has typed one. */
+  function setScope(role: Scope) {
+    if (!expiryTyped) expires.text = defaultLifetime(role);
+    scope = role;
+  }
   let from = $state('');
   async function make() {
     const at = await expires.resolve();
@@ -50,7 +57,7 @@
 </script>
 
 <ListPanel {list} title={t().access.tokens}>
-  {#snippet actions()}<Do scope="admin" onclick={() => { name = from = ''; expires.set(''); expires.text = defaultLifetime; scope = 'viewer'; making = true; }}><Icon name="plus" />{t().access.addToken}</Do>{/snippet}
+  {#snippet actions()}<Do scope="admin" onclick={() => { name = from = ''; expires.set(''); expiryTyped = false; setScope('viewer'); making = true; }}><Icon name="plus" />{t().access.addToken}</Do>{/snippet}
   {#snippet empty()}<Empty icon="access" title={t().access.noTokens}>{t().access.noTokensMore}</Empty>{/snippet}
   <thead><tr><th>{t().access.name}</th><th>{t().user.scope}</th><th>{t().access.expires}</th><th>{t().access.used}</th><th>{t().access.onlyFrom}</th><th>{t().access.created}</th><th>{t().access.by}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
   <tbody>
@@ -83,8 +90,8 @@
 {#if making}
   <Ask title={t().access.addToken} word={t().access.create} run={make} onclose={() => (making = false)}>
     <div class="field"><label for="t-name">{t().access.name}</label><input id="t-name" type="text" maxlength="64" autocomplete="off" bind:value={name} /></div>
-    <ScopeField bind:scope token />
-    <TimeField id="t-exp" label={tokenTexts().expiresLabel} time={expires} hint={t().access.expiresHint} />
+    <ScopeField bind:scope={() => scope, setScope} token />
+    <TimeField id="t-exp" label={tokenTexts().expiresLabel} time={expires} hint={t().access.expiresHint} onchange={() => (expiryTyped = true)} />
     <div class="field"><label for="t-from">{t().access.onlyFrom}</label><input id="t-from" type="text" maxlength="1000" autocomplete="off" placeholder="203.0.113.0/24" bind:value={from} /><span class="hint">{t().access.onlyFromHint}</span></div>
   </Ask>
 {/if}
