@@ -152,6 +152,6 @@ func (v *Vitals) Checks(reg prometheus.Registerer) []feature.Problem {
 		{Code: "certificate_expiring", Severity: fsm.Critical, Look: v.certificateExpiring,
 			Advice: "Once the certificate has expired, the other nodes refuse this node, but its kernel keeps enforcing. Automatic renewal has failed: find the leader's reason in this node's log, and fix it."},
 		{Code: "token_ending", Severity: fsm.Warning, Look: v.tokenEnding,
-			Advice: "If the token expires, run palisade token rotate NAME --expires +365d. Give the new secret to the program, then run palisade token rotate NAME --finish. Once its secret has expired, the API refuses the program. Its blocks then stay, even those of customers who have paid."},
+			Advice: "If the token expires, run palisade token rotate NAME --expires +365d, or with --expires never if billing uses it. Give the new secret to the program, then run palisade token rotate NAME --finish. Once its secret has expired, the API refuses the program. Its blocks then stay, even those of customers who have paid."},
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
@@ -49,6 +50,28 @@ func TestTheTokenOfAQuietMailboxIsReported(t *testing.T) {
 		got := TokensEnding(s.View(), time.Now().AddDate(0, 0, days))
 		if strings.Contains(got, "mailbox") != want || strings.Contains(got, "unused") {
 			t.Errorf("after %d days: %q", days, got)
+		}
+	}
+}
+
+func TestATokenThatBillingHasUsedIsReportedUntilItIsRenewed(t *testing.T) {
+	s := fsmtest.New(t)
+	scopes := map[string]fsm.Scope{"shop": fsm.ScopeBilling, "unused": fsm.ScopeBilling, "cron": fsm.ScopeOperator, "feed": fsm.ScopeOperator}
+	for name, scope := range scopes {
+		s.Apply(fsm.CreateToken{Name: name, Scope: scope, Hash: [32]byte{name[0]}, ExpiresAt: time.Now().AddDate(0, 0, 365)})
+		if name != "unused" {
+			s.Apply(fsm.TouchToken{Name: name})
+		}
+	}
+	s.Apply(syncstate.Read(s.View(), "token:cron", fsm.ReasonUnpaid).Claim())
+	s.Apply(syncstate.Read(s.View(), "token:feed", fsm.ReasonAttack).Claim())
+	for days, isDue := range map[int]bool{330: false, 340: true, 500: true} {
+		got := TokensEnding(s.View(), time.Now().AddDate(0, 0, days))
+		for name := range scopes {
+			want := isDue && (name == "shop" || name == "cron")
+			if strings.Contains(got, "palisade token rotate "+name+" --expires never") != want {
+				t.Errorf("%s after %d days: %q", name, days, got)
+			}
 		}
 	}
 }
