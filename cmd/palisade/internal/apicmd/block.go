@@ -351,14 +351,14 @@ func (c *BlockLsCmd) noteOthers(ctx context.Context, t console.Terminal, api *cl
 	}
 }
 
-// tableWidth is the largest width of the table of blocks, in characters.
+// tableWidth is the largest width of the table of blocks, in characters. Only long names of VMs exceed it.
 const tableWidth = 100
 
 // printBlocks prints a table that fits on a terminal; "block show" has what was left out.
 func printBlocks(t console.Terminal, blocks []client.Block, state string, now time.Time) error {
 	column := cmp.Or(map[string]string{"pending": "STARTS", "lifted": "LIFTED", "ended": "ENDED"}[state], "SINCE")
 	rows := [][]string{{"ID", "TARGET", "WHAT", "REASON", column, "UNTIL", "NODES", "DROPPED"}}
-	unless := false
+	unless, targetWidth := false, minTargetWidth
 	for i := range blocks {
 		b := &blocks[i]
 		dropped := ""
@@ -371,7 +371,9 @@ func printBlocks(t console.Terminal, blocks []client.Block, state string, now ti
 				end, unless = end+" *", true
 			}
 		}
-		rows = append(rows, []string{b.ID, targetText(b), what(b), b.Reason, since(b, now), end,
+		target, width := targetCell(b)
+		targetWidth = max(targetWidth, width)
+		rows = append(rows, []string{b.ID, target, what(b), b.Reason, since(b, now), end,
 			fmt.Sprintf("%d/%d", len(b.Receipts), len(b.Receipts)+len(b.Unconfirmed)), dropped})
 	}
 	if state == "all" {
@@ -385,7 +387,7 @@ func printBlocks(t console.Terminal, blocks []client.Block, state string, now ti
 			row[i] = cli.Cell(row[i])
 		}
 	}
-	cli.Fit(rows, tableWidth, map[int]int{1: 14, 2: 7, 3: 7})
+	cli.Fit(rows, tableWidth, map[int]int{1: targetWidth, 2: 7, 3: 7})
 	table := cli.NewTable(t, rows[0]...)
 	for i, row := range rows[1:] {
 		if len(blocks[i].Ports) > 0 {

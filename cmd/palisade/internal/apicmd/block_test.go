@@ -47,7 +47,7 @@ func TestTheTableOfBlocksFits(t *testing.T) {
 			ConfirmBy: now.AddDate(1, 0, 0),
 			Counters:  &wire.Counters{Packets: 123456789012}, Unconfirmed: make([]wire.Unconfirmed, 1000),
 		},
-		{ID: "b3", Target: client.Target{VM: strings.Repeat("ü", 100)}, VMName: "x",
+		{ID: "b3", Target: client.Target{VM: strings.Repeat("ü", 100)},
 			Terms:  wire.Terms{Kind: "redirect", RedirectTo: "[2001:db8::1]:80", Direction: "both"},
 			Reason: "unpaid", State: "ended", LiftedAt: now.AddDate(-1, 0, 0)},
 	}
@@ -66,6 +66,28 @@ func TestTheTableOfBlocksFits(t *testing.T) {
 			if !strings.Contains(out.String(), want) {
 				t.Errorf("no %q in:\n%s", want, out.String())
 			}
+		}
+	}
+}
+
+func TestTheTableOfBlocksHasTheWholeNamesOfVMs(t *testing.T) {
+	const uuid = "3f2c8a9e-5b1d-4c7a-9e2f-0123456789ab"
+	long := "shop-frontend-02." + strings.Repeat("department.", 5) + "example.net"
+	for _, c := range []struct{ id, name, label, want string }{
+		{id: uuid, name: "shop-frontend-02.example.net", want: "b1  shop-frontend-02.example.net  "},
+		{id: uuid, name: long, want: "b1  " + long + "  "},
+		{id: uuid, name: "instance-00000007", label: "shop", want: `b1  instance-00000007 "shop"  `},
+		{id: uuid, name: long, label: long, want: "b1  " + long + " …  "},
+		{id: "pve-142", name: long, want: "b1  pve-142 (" + long + ")  "},
+	} {
+		b := client.Block{ID: "b1", Target: client.Target{VM: c.id}, VMName: c.name, TargetLabel: c.label, Reason: "unpaid", State: "active"}
+		b.Kind, b.Direction = "drop", "both"
+		var out bytes.Buffer
+		if err := printBlocks(&cli.Globals{Stdout: &out, Stderr: io.Discard}, []client.Block{b}, "all", time.Now()); err != nil {
+			t.Fatal(err)
+		}
+		if !strings.Contains(out.String(), c.want) {
+			t.Errorf("no %q in:\n%s", c.want, out.String())
 		}
 	}
 }
