@@ -152,8 +152,10 @@ func TestGrammarOfLists(t *testing.T) {
 func TestHintsAreRelated(t *testing.T) {
 	g := newGrammar(t)
 	for line, want := range map[string]string{
-		"vm restart web": "", "vm add web": "", "vm history web": "", "restart web": "", "open web": "", "mail web": "", "show web": "",
+		"vm restart web": "", "vm add web": "", "restart web": "", "open web": "", "mail web": "", "show web": "",
 		"token block x": "", "vm ls --time 2d": "", "block ls --last 5": "", "block edit b1 --in 2h": "", "protected rm web --for 2h": "",
+		"vm history web": "palisade history:",
+
 		"show vm web": "palisade vm show:", "drain n1": "palisade node drain:", "account suspend acme": "palisade block add:",
 		"block web --comment x": "--note:", "user add ann --rol viewer": "--role:",
 	} {

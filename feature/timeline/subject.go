@@ -18,6 +18,7 @@ type subject struct {
 	vms      map[string]bool // by id
 	accounts map[string]bool
 	prefixes []netip.Prefix
+	lists    map[string]bool // those that have one of the prefixes now; their earlier content is not known
 	actor    string
 
 	// What happened to a VM counts for the account or address that had the VM then. If that is not known, it counts for those that have it
@@ -55,7 +56,18 @@ func subjectOf(f api.Fleet, in *listInput) (s subject, err error) {
 		}
 		s.addPrefix(v, p)
 	}
+	s.lists = listsWith(v, s.prefixes)
 	return s, nil
+}
+
+// listsWith returns the names of the lists that overlap one of the prefixes.
+func listsWith(v *fsm.View, prefixes []netip.Prefix) map[string]bool {
+	names := map[string]bool{}
+	for l := range v.Lists("") {
+		_, content, _ := v.List(l.Name)
+		names[l.Name] = slices.ContainsFunc(prefixes, content.Overlaps)
+	}
+	return names
 }
 
 // search adds the address, VMs or account that the text names. Any other text counts as the name of a person or program.
@@ -164,12 +176,14 @@ func (s *subject) includes(m *Moment) bool {
 		return s.includesVM(m)
 	case m.Target.Account != "":
 		return s.accounts[m.Target.Account]
+	case m.Target.List != "":
+		return s.lists[m.Target.List]
 	}
 	p, err := netip.ParsePrefix(m.Target.Prefix)
 	if err != nil {
 		a, err := netip.ParseAddr(m.Target.Prefix)
 		if err != nil {
-			return false // a list has too many prefixes to look into
+			return false // all VMs
 		}
 		p = netip.PrefixFrom(a, a.BitLen())
 	}

@@ -16,14 +16,16 @@ import (
 	"github.com/palisade/palisade/internal/util/when"
 )
 
+const timelinePath = "/v1/timeline"
+
 // New returns the feature.
 func New() feature.Feature {
-	return feature.Feature{Name: "timeline", New: func(n feature.Node) feature.Parts {
+	return feature.Feature{Name: "timeline", Commands: &commands{}, New: func(n feature.Node) feature.Parts {
 		m := &marker{node: n}
 		topic, answer := askRun.By(m.answer)
 		return feature.Parts{
 			Routes: append(seenRoutes(), api.Get(
-				"/v1/timeline", "timeline", "Say what happened: incidents, blocks, moves of VMs, problems and logins, the latest first",
+				timelinePath, "timeline", "Say what happened: incidents, blocks, moves of VMs, problems and logins, the latest first",
 				fsm.ScopeViewer, new(index).list, wire.CodeAmbiguous,
 			)),
 			Loops:    []feature.Loop{{Name: "run marker", Run: m.Run}},

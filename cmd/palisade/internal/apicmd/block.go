@@ -339,6 +339,9 @@ func (c *BlockLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Cl
 
 // noteOthers prints a note if blocks that are not listed also apply to the target, such as a block on the VM's account.
 func (c *BlockLsCmd) noteOthers(ctx context.Context, t console.Terminal, api *client.Client, listed []client.Block) {
+	if wantsPast := c.State != "active" && c.State != "pending"; wantsPast && !c.List && !t.JSON() {
+		t.Note("for past blocks on accounts, networks and lists that include it: palisade history %s\n", cli.Cell(c.Target))
+	}
 	r, err := api.Restriction(ctx, c.target(c.Target))
 	if err != nil { // the API reports no restriction for lists and networks
 		return

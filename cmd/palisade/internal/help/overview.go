@@ -22,7 +22,7 @@ func groups() []group {
 		{"Block", [][2]string{
 			{"block", "cut off a VM, an address or an account, now or later"}, {"unblock", "lift a block"},
 			{"explain", "say what blocks a VM, or what happens to a packet"},
-		}, []string{"exemption", "schedule", "list", "protected"}},
+		}, []string{"history", "exemption", "schedule", "list", "protected"}},
 		{"Customers", [][2]string{{"vm", "list, show and move VMs"}},
 			[]string{"account", "quota", "invoice", "language", "network", "app", "host"}},
 		{"Attacks and abuse", [][2]string{{"incident", "list attacks and abuse"}},

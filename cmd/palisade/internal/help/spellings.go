@@ -157,7 +157,7 @@ func hints() map[string]string {
 		decline = "to decline a proposal: palisade response decline VM. For a false alarm: palisade incident expect VM"
 	)
 	return map[string]string{
-		"palisade log": logs, "palisade logs": logs, "palisade history": "for who changed what: palisade audit ls --search TEXT",
+		"palisade log": logs, "palisade logs": logs,
 		"palisade members":      "to list the members of the fleet: palisade node ls",
 		"palisade config check": "to check this node's config file: palisade agent --check. For the fleet's file: palisade config diff FILE",
 		"palisade list add":     "to add entries: palisade list patch LIST --add ADDRESS. To create a list: palisade list put LIST FILE",
