@@ -11,7 +11,9 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 func foundBy(t *testing.T, s *Server, q, token string) wire.Found {
@@ -42,6 +44,19 @@ func summary(f wire.Found) string {
 		out = append(out, "block:"+b.ID)
 	}
 	return strings.Join(out, " ")
+}
+
+func TestOnlyReadersOfEmailAddressesFindAccountsByThem(t *testing.T) {
+	f := newFleet(t)
+	f.Apply(shared.Profiles.Put(shared.ProfileID("42"), shared.Profile{Account: "42", Email: "Ann@example.net"}, nil))
+	s := newServer(t, f)
+	for q, want := range map[string]bool{"ann@example.net": true, "ann@": true, "@example": true, "example": false, "nn@example.net": false} {
+		for name, reads := range map[string]bool{"root": true, "staff": true, "look": false} {
+			if got := summary(foundBy(t, s, q, apitest.Tokens()[name])); strings.HasPrefix(got, "account:42") != (want && reads) {
+				t.Errorf("%s searches for %s, and finds %q", name, q, got)
+			}
+		}
+	}
 }
 
 func TestSearchFindsWhatAPersonMayMean(t *testing.T) {

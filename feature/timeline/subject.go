@@ -1,6 +1,7 @@
 package timeline
 
 import (
+	"context"
 	"errors"
 	"net/netip"
 	"slices"
@@ -28,11 +29,11 @@ type subject struct {
 	has     map[string]bool // VMs that the account or address has now
 }
 
-func subjectOf(f api.Fleet, in *listInput) (s subject, err error) {
+func subjectOf(ctx context.Context, f api.Fleet, in *listInput) (s subject, err error) {
 	s = subject{vms: map[string]bool{}, accounts: map[string]bool{}, has: map[string]bool{}, actor: in.Actor}
 	v := f.View()
 	if in.Search != "" {
-		s.search(f, in.Search)
+		s.search(f, in.Search, api.ReadsEmail(ctx))
 	}
 	if in.VM != "" {
 		vm, err := f.ResolveVM("vm", in.VM)
@@ -71,7 +72,7 @@ func listsWith(v *fsm.View, prefixes []netip.Prefix) map[string]bool {
 }
 
 // search adds the address, VMs or account that the text names. Any other text counts as the name of a person or program.
-func (s *subject) search(f api.Fleet, text string) {
+func (s *subject) search(f api.Fleet, text string, byEmail bool) {
 	v := f.View()
 	text = strings.TrimSpace(text)
 	if p, refused := api.ParsePrefix("search", text); refused == nil {
@@ -100,7 +101,7 @@ func (s *subject) search(f api.Fleet, text string) {
 	_, isUser := v.User(text)
 	_, isToken := v.Token(text)
 	isActor := isUser || isToken || strings.Contains(text, ":") // a customer's name must not hide what staff have done
-	if named := shared.AccountsNamed(v, text); len(named) == 1 && !isActor {
+	if named := shared.AccountsNamed(v, text, byEmail); len(named) == 1 && !isActor {
 		s.addAccount(v, named[0])
 		return
 	}

@@ -75,7 +75,7 @@ func (x *index) list(ctx context.Context, f api.Fleet, in *listInput) (*feature.
 	if !since.Before(until) {
 		return nil, api.RefuseField("query.since", in.Since, "must be before until")
 	}
-	about, err := subjectOf(f, in)
+	about, err := subjectOf(ctx, f, in)
 	if err != nil {
 		return nil, err
 	}

@@ -1,6 +1,7 @@
 package api
 
 import (
+	"context"
 	"slices"
 	"strconv"
 	"strings"
@@ -38,6 +39,9 @@ func Allows(granted, needed fsm.Scope) bool {
 	}
 	return false // fail closed
 }
+
+// ReadsEmail reports whether the caller may read the e-mail addresses of accounts. Others can't search by them, or they could guess them.
+func ReadsEmail(ctx context.Context) bool { return Allows(CallerOf(ctx).Scope, fsm.ScopeOperator) }
 
 // admits reports whether callers with this scope may use a route.
 func (rt *Route) admits(granted fsm.Scope) bool {

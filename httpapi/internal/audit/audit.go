@@ -61,7 +61,8 @@ func (s *Resource) listAudit(ctx context.Context, in *listAuditInput) (*api.Body
 	}
 	in.Actor = api.CallerOf(ctx).Named(in.Actor)
 	list := auditList{
-		in: in, search: auditTerms(s.Opts.Backend.View(), in.Search), show: s.shownLine(api.CallerOf(ctx).Scope), items: []wire.AuditRecord{},
+		in: in, search: auditTerms(ctx, s.Opts.Backend.View(), in.Search), show: s.shownLine(api.CallerOf(ctx).Scope),
+		items: []wire.AuditRecord{},
 	}
 	if in.Order == "oldest" {
 		err = list.forward(ctx, s.Opts.Audit, max(in.After, seq))
@@ -106,7 +107,7 @@ func (l *auditList) exhausted(scanned int) bool {
 
 // auditTerms returns the texts to search for: a record matches if it has one of them. Records of blocks name a VM by its id, while people
 // search for its name or address.
-func auditTerms(v *fsm.View, search string) []string {
+func auditTerms(ctx context.Context, v *fsm.View, search string) []string {
 	text := lookup.Text(search)
 	if text == "" {
 		return nil
@@ -120,7 +121,7 @@ func auditTerms(v *fsm.View, search string) []string {
 	if vm, refused := v.ResolveVM("search", search); refused == nil {
 		terms = append(terms, `"`+strings.ToLower(vm.ID)+`"`)
 	}
-	for _, account := range shared.AccountsNamed(v, text) {
+	for _, account := range shared.AccountsNamed(v, text, api.ReadsEmail(ctx)) {
 		id := strings.ToLower(account)
 		terms = append(terms, `"`+id+`"`, `\"`+id+`\"`) // the second form is in the data of objects
 	}

@@ -10,39 +10,53 @@ import (
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
-// accountNames caches the names of one version of the profiles, so that a search need not decode each.
-type accountNames struct {
-	version *fsm.ObjectChange
-	names   map[string]string
+// contacts caches one version of the profiles in lower case, so that a search need not decode each.
+type contacts struct {
+	version       *fsm.ObjectChange
+	names, emails map[string]string // by account
+}
+
+func (x *Index) contactsOf(v *fsm.View) *contacts {
+	version := v.LastObjectChange(fsm.ObjectProfile)
+	if cached := x.accounts.Load(); cached != nil && cached.version == version {
+		return cached
+	}
+	c := &contacts{version: version, names: make(map[string]string, version.Count()), emails: make(map[string]string, version.Count())}
+	for _, p := range shared.Profiles.All(v) {
+		c.names[p.Account], c.emails[p.Account] = strings.ToLower(p.Name), strings.ToLower(p.Email)
+	}
+	x.accounts.Store(c)
+	return c
 }
 
 // AccountNames returns, for each account with a profile, its name in lower case. The map must not be changed.
-func (x *Index) AccountNames(v *fsm.View) map[string]string {
-	version := v.LastObjectChange(fsm.ObjectProfile)
-	if cached := x.accounts.Load(); cached != nil && cached.version == version {
-		return cached.names
-	}
-	names := make(map[string]string, version.Count())
-	for _, p := range shared.Profiles.All(v) {
-		names[p.Account] = strings.ToLower(p.Name)
-	}
-	x.accounts.Store(&accountNames{version, names})
-	return names
-}
+func (x *Index) AccountNames(v *fsm.View) map[string]string { return x.contactsOf(v).names }
 
-// AccountsByName returns the accounts whose names contain each word of a typed text. A name can't pose as an address.
-func (x *Index) AccountsByName(v *fsm.View, typed string) map[string]bool {
+// AccountsByName returns the accounts whose names contain each word of a typed text. With byEmail, a word may match the e-mail address
+// instead. A name can't pose as an IP address.
+func (x *Index) AccountsByName(v *fsm.View, typed string, byEmail bool) map[string]bool {
 	found := map[string]bool{}
 	words := strings.Fields(Text(typed))
 	if len(words) == 0 || slices.ContainsFunc(words, func(w string) bool { return Prefix(w).IsValid() }) {
 		return found
 	}
-	for account, name := range x.AccountNames(v) {
-		if !slices.ContainsFunc(words, func(w string) bool { return !strings.Contains(name, w) }) {
+	c := x.contactsOf(v)
+	for account, name := range c.names {
+		matches := func(w string) bool { return strings.Contains(name, w) || byEmail && matchesEmail(c.emails[account], w) }
+		if !slices.ContainsFunc(words, func(w string) bool { return !matches(w) }) {
 			found[account] = true
 		}
 	}
 	return found
+}
+
+// matchesEmail reports whether a word with an @ is the beginning of an address, or of its domain. So "mail" does not find half of the
+// customers, and ann@example.net does not find joann@example.net.
+func matchesEmail(email, word string) bool {
+	if strings.HasPrefix(word, "@") {
+		return strings.Contains(email, word)
+	}
+	return strings.Contains(word, "@") && strings.HasPrefix(email, word)
 }
 
 // accountsForList is AccountsByName for people on the web page. A script may block or unblock whatever its search finds, so it gets none.
@@ -50,7 +64,7 @@ func (x *Index) accountsForList(ctx context.Context, v *fsm.View, typed string) 
 	if api.CallerOf(ctx).Session == nil {
 		return map[string]bool{}
 	}
-	return x.AccountsByName(v, typed)
+	return x.AccountsByName(v, typed, api.ReadsEmail(ctx))
 }
 
 // FindForList is Find, but also returns the VMs of accounts with a matching name. Customers choose these names, so the result must not

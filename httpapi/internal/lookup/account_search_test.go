@@ -14,7 +14,7 @@ func TestARenamedAccountIsFoundOnlyByItsNewName(t *testing.T) {
 	for _, current := range names {
 		f.Apply(shared.Profiles.Put(shared.ProfileID("42"), shared.Profile{Account: "42", Name: current}, nil))
 		for _, typed := range names {
-			if found := index.AccountsByName(f.View(), typed); found["42"] != (typed == current) {
+			if found := index.AccountsByName(f.View(), typed, false); found["42"] != (typed == current) {
 				t.Errorf("the account is called %s, and a search for %s finds %v", current, typed, found)
 			}
 		}

@@ -21,7 +21,7 @@ type Index struct {
 	feed func(from uint64) *fsm.Watcher
 	now  func() *fsm.View
 
-	accounts atomic.Pointer[accountNames]
+	accounts atomic.Pointer[contacts]
 
 	mu      sync.Mutex
 	watcher *fsm.Watcher // nil before the first search

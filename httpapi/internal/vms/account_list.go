@@ -19,7 +19,7 @@ type listAccountsInput struct {
 	api.ReadInput
 	api.PageInput
 	All     bool   `query:"all" doc:"Also those for which nothing is set, if they have a VM, a service or contact data"`
-	Search  string `query:"search" maxLength:"255" doc:"Only those whose id, name or label contains this text, in any case"`
+	Search  string `query:"search" maxLength:"255" doc:"Only those whose id, name or label contains this text, in any case. For the role operator, a text with @ also finds e-mail addresses"`
 	Blocked string `query:"blocked" enum:"true,false" doc:"true: only those that are cut off or restricted, also through a VM; false: only the others"`
 	Sort    string `query:"sort" enum:"id,vms" default:"id" doc:"vms: by the number of VMs"`
 	Order   string `query:"order" enum:"asc,desc" default:"asc"`
@@ -51,7 +51,7 @@ func (s *Resource) listAccounts(ctx context.Context, in *listAccountsInput) (*ap
 	query := *in
 	query.PageInput = api.PageInput{}
 	rows := s.accountListings.Get(lookup.NewListing(api.CallerOf(ctx), v, in.ReadInput, query), in.Cursor, func() []accountRow {
-		all := api.Each(s.accountIDs(v, in), func(id string) accountRow { return accountRow{id: id, key: in.sortKey(v, id)} })
+		all := api.Each(s.accountIDs(ctx, v, in), func(id string) accountRow { return accountRow{id: id, key: in.sortKey(v, id)} })
 		slices.SortFunc(all, func(a, b accountRow) int { return direction * strings.Compare(a.key, b.key) })
 		return all
 	})
@@ -78,7 +78,7 @@ func (in *listAccountsInput) sortKey(v *fsm.View, id string) string {
 }
 
 // accountIDs returns the accounts that the request selects.
-func (s *Resource) accountIDs(v *fsm.View, in *listAccountsInput) (ids []string) {
+func (s *Resource) accountIDs(ctx context.Context, v *fsm.View, in *listAccountsInput) (ids []string) {
 	for a := range v.Accounts("") {
 		ids = append(ids, a.ID)
 	}
@@ -88,7 +88,7 @@ func (s *Resource) accountIDs(v *fsm.View, in *listAccountsInput) (ids []string)
 		slices.Sort(ids)
 	}
 	search := strings.ToLower(text.Trim(in.Search))
-	named := s.index.AccountsByName(v, search)
+	named := s.index.AccountsByName(v, search, api.ReadsEmail(ctx))
 	return slices.DeleteFunc(slices.Compact(ids), func(id string) bool {
 		matches := named[id] || accountMatches(v, id, search)
 		return id == "" || !matches || in.Blocked != "" && isRestricted(v, id) != (in.Blocked == "true")

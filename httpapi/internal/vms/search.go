@@ -130,7 +130,8 @@ func (s *Resource) findAccounts(ctx context.Context, v *fsm.View, owners []strin
 	}
 	maps.DeleteFunc(ids, func(_ string, matches bool) bool { return !matches })
 	sorted := slices.SortedFunc(maps.Keys(ids), func(a, b string) int { return cmp.Or(cmp.Compare(len(a), len(b)), cmp.Compare(a, b)) })
-	for _, id := range slices.Sorted(maps.Keys(s.index.AccountsByName(v, text))) { // last, so that a name never displaces an id
+	named := s.index.AccountsByName(v, text, api.ReadsEmail(ctx))
+	for _, id := range slices.Sorted(maps.Keys(named)) { // last, so that a name never displaces an id
 		if !ids[id] {
 			sorted = append(sorted, id)
 		}

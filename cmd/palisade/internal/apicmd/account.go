@@ -25,7 +25,7 @@ type AccountCmd struct {
 
 // AccountLsCmd lists accounts.
 type AccountLsCmd struct {
-	Search string `placeholder:"TEXT" help:"Only accounts with this text in their id or name."`
+	Search string `placeholder:"TEXT" help:"Only accounts with this text in their id or name, or with this e-mail address or @domain."`
 }
 
 // Run implements the command.

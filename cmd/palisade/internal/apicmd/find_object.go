@@ -3,12 +3,13 @@ package apicmd
 import (
 	"context"
 	"net/netip"
+	"strings"
 
 	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/httpapi/client"
 )
 
-// CommandsShowing returns a command for each object with a name, a label or an address. All of these commands only read.
+// CommandsShowing returns a command for each object with a name, a label, an IP or an e-mail address. All of these commands only read.
 func CommandsShowing(ctx context.Context, api *client.Client, name string) (commands [][]string) {
 	found := func(err error, words ...string) {
 		if err == nil {
@@ -47,6 +48,11 @@ func CommandsShowing(ctx context.Context, api *client.Client, name string) (comm
 	for _, err := range api.VMs(ctx, client.VMFilter{Owner: name}) {
 		found(err, "account", "show", name)
 		break
+	}
+	if commands == nil && strings.Contains(name, "@") {
+		for account, err := range api.SearchAccounts(ctx, name) {
+			found(err, "account", "show", account.ID)
+		}
 	}
 	if commands == nil {
 		vms, accounts := cli.WithLabel(ctx, api, name)

@@ -40,10 +40,14 @@ func ProfileOf(view *fsm.View, account string) Profile {
 	return profile
 }
 
-// AccountsNamed returns the accounts whose whole name is a text, in any case. It is for searches, and must never select a target.
-func AccountsNamed(view *fsm.View, name string) (accounts []string) {
+// AccountsNamed returns the accounts whose whole name is a text, in any case. With byEmail, a whole e-mail address counts, too. It is for
+// searches, and must never select a target.
+func AccountsNamed(view *fsm.View, name string, byEmail bool) (accounts []string) {
+	if name == "" {
+		return nil
+	}
 	for _, p := range Profiles.All(view) {
-		if p.Name != "" && strings.EqualFold(p.Name, name) {
+		if strings.EqualFold(p.Name, name) || byEmail && strings.EqualFold(p.Email, name) {
 			accounts = append(accounts, p.Account)
 		}
 	}
