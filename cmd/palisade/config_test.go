@@ -339,8 +339,8 @@ func TestConfigStandingBlocks(t *testing.T) {
 	f.exits(cli.ExitOK, "config apply FILE --force")
 	wantOnly("b3")
 
-	for range 2 {
-		f.exits(cli.ExitOK, "block add --all-vms --port udp/19")
+	for _, key := range []string{"first", "second"} {
+		f.exits(cli.ExitOK, "block add --all-vms --port udp/19 --key "+key)
 	}
 	f.exits(cli.ExitOK, "config apply FILE --prune --overwrite", `delete \[blocks.all-vms-`)
 	wantOnly("b3")

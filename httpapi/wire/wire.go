@@ -85,6 +85,7 @@ type Block struct {
 	// WarningCode is for programs, which can't read Warning.
 	WarningCode  WarningCode      `json:"warning_code,omitempty" enum:"account_without_vms,target_gone,cuts_others,key_used,private_prefix,wrong_direction" doc:"The kind of the warning. account_without_vms and target_gone: no VM is cut off now. cuts_others: other VMs are cut off, too. wrong_direction: packets from the address pass. key_used: nothing was blocked, because an earlier block with the same Idempotency-Key is over"`
 	TargetGone   bool             `json:"target_gone,omitempty" doc:"The VM no longer exists: its hypervisor no longer has it, or it was forgotten"`
+	Forced       bool             `json:"forced,omitempty" doc:"For a block on a list: the list may have more addresses than the settings allow"`
 	Paused       bool             `json:"paused,omitempty" doc:"It has been in force, and is pending until it returns at starts_at"`
 	UnblockNote  string           `json:"unblock_note,omitempty" hide:"viewer" doc:"The note of the last lift or unblock"`
 	GraceUntil   time.Time        `json:"grace_until,omitzero" doc:"Until then, neither billing nor a policy can block the target again for this reason"`

@@ -171,10 +171,10 @@ func (c *BlockAddCmd) Run(ctx context.Context, g *cli.Globals) error {
 	if parts := rangeParts(req.Target); len(parts) == 1 {
 		req.Target = client.Target{Prefix: parts[0].String()}
 	} else if len(parts) > 1 {
-		return c.addRange(ctx, g, req, parts)
+		return c.addRange(ctx, g, api, req, parts)
 	}
 	write := c.write()
-	w, err := api.AddBlock(ctx, req, write)
+	w, err := c.addUnlessExisting(ctx, g, api, req, write)
 	if err != nil {
 		return err
 	}

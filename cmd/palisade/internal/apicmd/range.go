@@ -51,7 +51,9 @@ func eachPart(target client.Target, flags Writing, do func(client.Target, Writin
 }
 
 // addRange blocks all prefixes of an address range in one request. If one of them is refused, none is blocked.
-func (c *BlockAddCmd) addRange(ctx context.Context, g *cli.Globals, req client.BlockRequest, parts []netip.Prefix) error {
+func (c *BlockAddCmd) addRange(
+	ctx context.Context, g *cli.Globals, api *client.Client, req client.BlockRequest, parts []netip.Prefix,
+) error {
 	if c.Wait {
 		return cli.Usagef("--wait does not go with a range; palisade block receipts ID waits for one block")
 	}
@@ -59,7 +61,11 @@ func (c *BlockAddCmd) addRange(ctx context.Context, g *cli.Globals, req client.B
 	names := make([]string, len(parts))
 	for i, p := range parts {
 		req.Target, names[i] = client.Target{Prefix: p.String()}, p.String()
-		if err := json.NewEncoder(&body).Encode(req); err != nil {
+		element, err := c.bulkElement(ctx, g, api, req)
+		if err != nil {
+			return err
+		}
+		if err := json.NewEncoder(&body).Encode(element); err != nil {
 			return err
 		}
 	}
