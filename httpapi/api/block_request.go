@@ -81,7 +81,7 @@ func AddFields(b *wire.BlockRequest) Fields {
 func AddOp(c *Caller, b *wire.BlockRequest) (op fsm.AddBlock, p *wire.Problem) {
 	if b.Force && !Allows(c.Scope, fsm.ScopeAdmin) {
 		return op, ProblemAt(wire.CodeForbidden, wire.FieldError{Location: "body.force", Message: "needs the role admin", Value: true},
-			"%s, confirm_within does not", TooNarrow(c, "force", Covering(fsm.ScopeAdmin)))
+			"%s; confirm_within does not, within the limit of VMs", TooNarrow(c, "force", Covering(fsm.ScopeAdmin)))
 	}
 	if b.Target.AllVMs && (c == nil || !Allows(c.Scope, fsm.ScopeAdmin)) {
 		return op, ProblemAt(wire.CodeForbidden, wire.FieldError{Location: "body.target.all_vms", Message: "needs the role admin",

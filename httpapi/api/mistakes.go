@@ -30,6 +30,8 @@ type MistakeCheck struct {
 	past        Past
 	former      map[string]string   // see Past.FormerOwners
 	wideLists   map[string][]string // results of tooWide by list, because a bulk request may have thousands of blocks on one
+	// listsOverLimit has the results of needsAdmin by list, for the same reason.
+	listsOverLimit map[string]bool
 	// facts has the facts of the last refusal, nil if it has none.
 	facts *wire.Facts
 
@@ -40,13 +42,12 @@ type MistakeCheck struct {
 func (s *Shared) NewMistakeCheck(ctx context.Context, v *fsm.View) *MistakeCheck {
 	return &MistakeCheck{
 		caller: CallerOf(ctx), view: v, now: s.Clock(), past: s.Opts.Past, administrators: sync.OnceValue(v.Administrators),
-		wideLists: map[string][]string{},
+		wideLists: map[string][]string{}, listsOverLimit: map[string]bool{},
 	}
 }
 
 // blockRefusal returns the refusal of a block, nil if there is none.
 func (p *MistakeCheck) blockRefusal(add fsm.AddBlock) *fsm.Error {
-	p.facts = nil
 	if refused := p.view.Inhabited(add); refused != nil {
 		return refused
 	}
@@ -63,8 +64,14 @@ func (p *MistakeCheck) blockRefusal(add fsm.AddBlock) *fsm.Error {
 // nil. force is ForceInput.Force. fields returns the fields of the request.
 func (p *MistakeCheck) Refusal(op fsm.Op, force bool, fields func() Fields) *wire.Problem {
 	var refused *fsm.Error
+	p.facts = nil
+	if patch, patches := op.(fsm.PatchBlock); patches {
+		return p.confirmationRefusal(patch)
+	}
 	if add, adds := op.(fsm.AddBlock); adds {
-		refused = p.WithAllReasons(add, p.blockRefusal(add))
+		if refused = p.exceedsVMLimit(add); refused == nil { // first, because the other refusals advise a confirmation period
+			refused = p.WithAllReasons(add, p.blockRefusal(add))
+		}
 	} else if canWiden(op) && (!force || p.caller.Scope == fsm.ScopeBilling) {
 		if refused = p.widens(op); refused != nil {
 			refused.Detail += "; protect the address first, lift the block, or use force"

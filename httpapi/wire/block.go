@@ -23,7 +23,7 @@ type BlockRequest struct {
 	StartsAt time.Time `json:"starts_at,omitzero" doc:"When it starts; at once if absent or not in the future"`
 	EndsAt   time.Time `json:"ends_at,omitzero" doc:"When it ends by itself"`
 	Duration string    `json:"duration,omitempty" minLength:"1" maxLength:"32" doc:"Instead of ends_at: how long after its start it ends" example:"72h"`
-	// ConfirmWithin and Force are the two ways to block more than the settings allow.
+	// ConfirmWithin and Force are the two ways to block more than the settings allow. Only admins can exceed the limit of VMs.
 	ConfirmWithin string `json:"confirm_within,omitempty" minLength:"1" maxLength:"32" doc:"It ends by itself this long after its start, unless somebody confirms it before" example:"10m"`
 	Force         bool   `json:"force,omitempty" doc:"Allows a block that is wider than the settings allow, or that cuts off an administrator; needs the role admin"`
 

@@ -69,7 +69,7 @@ type Facts struct {
 	Protected     string    `json:"protected,omitempty" doc:"guard_conflict: the protected prefix that the target overlaps"`
 	Until         time.Time `json:"until,omitzero" doc:"do_not_block: before this time the target is not to be blocked"`
 	MaxVMs        uint64    `json:"max_vms,omitempty" doc:"too_many: how many VMs a block may touch without confirmation"`
-	MaxAddresses  uint64    `json:"max_addresses,omitempty" doc:"too_many: the same for addresses"`
+	MaxAddresses  uint64    `json:"max_addresses,omitempty" doc:"too_many: the same for addresses. Absent beside max_vms if only an admin can add the block"`
 	Administrator string    `json:"administrator,omitempty" doc:"too_many: the block would cut off somebody who administers the fleet from this address"`
 	Own           bool      `json:"own,omitempty" doc:"The administrator is the caller"`
 	Accounts      int       `json:"accounts,omitempty" doc:"too_many: the caller has blocked so many accounts within an hour, and may block no more"`

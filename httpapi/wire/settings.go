@@ -43,7 +43,7 @@ type Settings struct {
 // SettingsRequest is the body of PUT /v1/settings. It replaces the settings, but some fields leave their setting as it is if they are
 // missing.
 type SettingsRequest struct {
-	MaxVMs            uint64       `json:"max_vms" doc:"VMs that one block may touch without confirm_within or force"`
+	MaxVMs            uint64       `json:"max_vms" doc:"VMs that one block may touch, unless an admin gives confirm_within or force"`
 	MaxAddresses      uint64       `json:"max_addresses" doc:"Addresses that one block may touch without confirm_within or force; IPv6 counts in /64 networks"`
 	Redirect          RedirectPage `json:"redirect" doc:"What visitors of a redirected VM are shown"`
 	Voters            int          `json:"voters,omitempty" enum:"1,3,5,7" doc:"How many nodes vote, if there are that many; 3 if it is left out"`

@@ -120,10 +120,7 @@ func (r *bulkReader) refusal(e *element) *wire.Problem {
 	if err := api.Permit(r.caller, e.op, r.find); err != nil {
 		return api.ProblemIn(err)
 	}
-	if add, ok := e.op.(fsm.AddBlock); ok {
-		return r.mistakes.Refusal(add, false, e.fields)
-	}
-	return nil
+	return r.mistakes.Refusal(e.op, false, e.fields)
 }
 
 // readLine returns the next line, which is valid until the next call. If the line is too long, it is skipped, and long is true.

@@ -33,7 +33,7 @@ func printSettings(t console.Terminal, s *client.Settings) error {
 		return t.PrintJSON(s)
 	}
 	rows := [][]string{
-		{"max-vms", strconv.FormatUint(s.MaxVMs, 10), "A block on more VMs needs --confirm-within or --force."},
+		{"max-vms", strconv.FormatUint(s.MaxVMs, 10), "A block on more VMs needs an admin, with --confirm-within or --force."},
 		{"max-addresses", strconv.FormatUint(s.MaxAddresses, 10), "A block on more addresses (IPv6: /64s) needs --confirm-within or --force."},
 		{"min-list-share", fmt.Sprintf("%d %%", s.MinListShare), "Shrinking a blocked list below this share of its size needs --force."},
 		{"anti-spoofing", s.SourceGuard, "Whether VMs may use only their registered addresses, unless set per VM."},
@@ -62,7 +62,7 @@ func printSettings(t console.Terminal, s *client.Settings) error {
 
 // SettingsSetCmd changes settings.
 type SettingsSetCmd struct {
-	MaxVMs            *uint64 `name:"max-vms" placeholder:"N" help:"VMs that one block may touch without --confirm-within or --force."`
+	MaxVMs            *uint64 `name:"max-vms" placeholder:"N" help:"VMs that one block may touch, unless an admin gives --confirm-within or --force."`
 	MaxAddresses      *uint64 `placeholder:"N" help:"Addresses that one block may touch; IPv6 counts in /64 networks."`
 	RedirectTitle     *string `clear:"" placeholder:"TEXT" help:"Title of the page that visitors of a redirected VM see."`
 	RedirectText      *string `clear:"" placeholder:"TEXT" help:"Text of the page."`

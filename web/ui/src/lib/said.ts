@@ -58,6 +58,9 @@ export const warningOf = (b: Block | undefined | null): string => (b?.warning &&
 /** Returns the reason why a node may not enforce its state, in the page's language if possible. */
 export const whyOf = (x: { why?: string | undefined; why_code?: string | undefined }): string => t().errors.own?.why[x.why_code ?? ''] ?? x.why ?? '';
 
+/** Whether a block was refused because only an admin may block so many VMs. Auto-revert does not help then. */
+export const needsAdmin = (p: Problem | undefined): boolean => p?.code === 'too_many' && !!p.facts?.max_vms && !p.facts.max_addresses;
+
 /** Returns the text of a refusal for people: without the path of the field, and without advice for programs. */
 export function refusal(p: Problem): string {
   const own = ownRefusal(p);

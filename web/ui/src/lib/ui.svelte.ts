@@ -2,7 +2,7 @@ import { ApiError } from './api';
 import type { BlockForm } from './blockForm';
 import type { Pasted } from './choices';
 import { language, t } from './i18n.svelte';
-import { aboutField, ownRefusal, plain, refusal } from './said';
+import { aboutField, needsAdmin, ownRefusal, plain, refusal } from './said';
 import { fleet } from './state.svelte';
 import type { PolicyResponse, Scope, Target } from './types';
 
@@ -108,6 +108,7 @@ export function explainError(e: unknown): { title: string; todo: string; fields:
   let title = e.problem ? refusal(e.problem) : (known?.title ?? e.detail);
   if (title && !/[.!?]$/.test(title)) title += '.';
   let todo = known?.todo ?? (e.problem ? '' : texts.other);
+  if (needsAdmin(e.problem)) todo = t().block.askAdmin;
   // The server's text is English. If the page has no translation for it, the kind of refusal comes first, in the page's language.
   const own = !!e.problem && !!ownRefusal(e.problem);
   if (own) fields.length = 0;

@@ -208,6 +208,7 @@ export const en = {
     sparePrivate: 'Exclude private traffic',
     newOnly: 'Stop only new connections',
     newOnlyHint: 'Listed addresses can’t connect to your VMs, but your VMs can still connect to them. UDP to ports from 1024 still gets in.',
+    askAdmin: 'Select a smaller target, or ask an admin.',
     whileHeld: 'Only while this customer has the address', holder: 'Only for', reassigned: 'the address went to another customer',
     publicNote: 'Note for the customer', publicNoteHint: 'Shown on the customer page: why, and what to do',
     note: 'Note', noteHint: 'For your colleagues: ticket, who asked, what was seen', impact: 'Impact', impactEmpty: 'Select a target to preview the affected VMs and nodes.',

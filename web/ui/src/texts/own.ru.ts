@@ -29,6 +29,7 @@ function tooMany({ administrator, own, accounts, max_vms, max_addresses }: NonNu
   if (administrator) return `С адреса ${administrator} управляют кластером: эта блокировка отрежет его от всех узлов.`;
   if (accounts) return `За последний час вы заблокировали клиентов: ${accounts}. Больше нельзя; предел может поднять администратор.`;
   if (max_addresses) return `Слишком широко: без подтверждения одна блокировка может затронуть машин: ${max_vms ?? 0}, адресов: ${max_addresses}.`;
+  if (max_vms) return `Слишком широко: предел машин на одну блокировку (${max_vms}) может превысить только администратор.`;
   return undefined;
 }
 

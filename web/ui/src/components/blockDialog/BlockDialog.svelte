@@ -14,7 +14,7 @@
   import { onChange } from '../../lib/live.svelte';
   import { href } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
-  import { plain, refusal, warningOf } from '../../lib/said';
+  import { needsAdmin, plain, refusal, warningOf } from '../../lib/said';
   import { nameOf } from '../../lib/text';
   import { TypedTime } from '../../lib/typedTime.svelte';
   import type { Block, BlockRequest, BulkResult, Preview, Target } from '../../lib/types';
@@ -148,7 +148,8 @@
   const warned = $derived([...trials.values()].filter((r) => r.block && (r.block.warning || r.block.not_cut_off?.length || r.impact?.changed_hands?.length)).length);
   // Whether to show the fields for a confirmation period and for force. Once one of them is set, the block is no longer refused, but both
   // fields stay, so that the user can change them.
-  const wide = $derived(refused?.code === 'too_many' || trial.some((r) => r.problem?.code === 'too_many') || f.confirmWithin !== '' || f.force);
+  const overridable = $derived([refused, ...trial.map((r) => r.problem)].some((p) => p?.code === 'too_many' && !needsAdmin(p)));
+  const wide = $derived(overridable || f.confirmWithin !== '' || f.force);
   const missing = $derived(typed.start.problem || typed.end.problem || t().block.incomplete);
   const blocked = $derived(!complete ? missing : refused ? plain(refusal(refused)) : '');
 
@@ -252,7 +253,7 @@
         {:else if !f.target}<p class="muted">{t().block.impactEmpty}</p>
         {:else if preview}
           <Impact impact={preview.impact} target={f.target} />
-          {#if refused}<div class="notice bad" data-refused={refused.code}><Icon name="warn" /><div class="grow"><strong><Said text={refusal(refused)} /></strong> {t().errors.codes[refused.code]?.todo ?? ''}</div></div>{/if}
+          {#if refused}<div class="notice bad" data-refused={refused.code}><Icon name="warn" /><div class="grow"><strong><Said text={refusal(refused)} /></strong> {needsAdmin(refused) ? t().block.askAdmin : (t().errors.codes[refused.code]?.todo ?? '')}</div></div>{/if}
         {:else}<p class="muted">{!req ? missing : t().common.loading}</p>{/if}
         {#if fleet.sees('operator') && (preview?.impact || trial.length)}<Later load={later.audience} targets={pasted ? trial.flatMap((r) => (r.block ? [r.block.target] : [])) : tried} form={f} onchoose={(choice: BlockForm['mailCustomer']) => (f.mailCustomer = choice)} />{/if}
         {#if wide}
