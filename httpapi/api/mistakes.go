@@ -72,10 +72,8 @@ func (p *MistakeCheck) Refusal(op fsm.Op, force bool, fields func() Fields) *wir
 		if refused = p.exceedsVMLimit(add); refused == nil { // first, because the other refusals advise a confirmation period
 			refused = p.WithAllReasons(add, p.blockRefusal(add))
 		}
-	} else if canWiden(op) && (!force || p.caller.Scope == fsm.ScopeBilling) {
-		if refused = p.widens(op); refused != nil {
-			refused.Detail += "; protect the address first, lift the block, or use force"
-		}
+	} else if canWiden(op) {
+		refused = p.wideningRefusal(op, force && p.caller.Scope != fsm.ScopeBilling)
 	}
 	if refused == nil {
 		return nil

@@ -49,12 +49,17 @@ func (p *MistakeCheck) Overridden(op fsm.Op, force bool) []string {
 	if add, _ := op.(fsm.AddBlock); add.Force || add.ConfirmWithin > 0 {
 		return p.objections(add)
 	}
-	if force && canWiden(op) {
-		if refused := p.widens(op); refused != nil {
-			return []string{refused.Detail}
-		}
+	if !force || !canWiden(op) {
+		return nil
 	}
-	return nil
+	var reasons []string
+	if refused := p.widens(op); refused != nil {
+		reasons = append(reasons, refused.Detail)
+	}
+	if names, by := p.newlyCutOff(op); len(names) > 0 {
+		reasons = append(reasons, neighboursText(names, by))
+	}
+	return reasons
 }
 
 // WithAllReasons completes the refusal of a block that force can override with the other reasons that force would override too.

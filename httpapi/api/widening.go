@@ -10,7 +10,7 @@ import (
 
 // ForceInput is part of writes that add no block, but can widen existing ones.
 type ForceInput struct {
-	Force bool `query:"force" doc:"true: do it even if a block then cuts off an address from which the fleet is administered"`
+	Force bool `query:"force" doc:"true: do it even if a block then cuts off an address from which the fleet is administered, or the neighbours of an edited VM"`
 }
 
 // With returns a copy of the write's parameters that includes force.
@@ -29,6 +29,24 @@ func canWiden(op fsm.Op) bool {
 		return op.Kind == fsm.ObjectNetwork
 	}
 	return false
+}
+
+// wideningRefusal returns the refusal of an op that can widen a block, with all reasons that force would override. It returns nil if
+// there is none.
+func (p *MistakeCheck) wideningRefusal(op fsm.Op, force bool) *fsm.Error {
+	neighbours := p.cutsNeighbours(op, force)
+	if force {
+		return neighbours
+	}
+	refused := p.widens(op)
+	if refused == nil {
+		return neighbours
+	}
+	refused.Detail += "; protect the address first, lift the block, or use force"
+	if neighbours != nil {
+		refused.Detail += ". Also: " + neighbours.Detail
+	}
+	return refused
 }
 
 // widens refuses an op after which an existing block would cut off an address from which the fleet is administered, as a new block would be

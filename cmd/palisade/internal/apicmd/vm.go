@@ -271,7 +271,7 @@ type VMSetCmd struct {
 	NoAddresses  bool     `help:"Declare no addresses."`
 	Create       bool     `help:"Declare a VM that no node has seen yet."`
 	AntiSpoofing *string  `sets:"source_guard" enum:"on,off,report,inherit" placeholder:"MODE" help:"Anti-spoofing: on lets it use only its registered addresses, off any; report only records what on would drop; inherit follows the settings."`
-	Force        bool     `help:"Do it even if a block then cuts off an address from which the fleet is administered."`
+	Force        bool     `help:"Do it even if a block then cuts off other VMs, or an address from which the fleet is administered."`
 
 	SameCustomer bool `help:"With --owner: the new account is the same customer, so the VM keeps its exemptions and settings."`
 	Yes          bool `help:"Do not ask before the owner changes. The command asks only on a terminal."`
