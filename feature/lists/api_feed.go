@@ -54,7 +54,7 @@ func putFeed(ctx context.Context, f api.Fleet, in *putFeedInput) (*listOutput, e
 	}
 	source := fsm.ListSource{
 		URL: in.Body.URL, Interval: interval, MaxBytes: cmp.Or(in.Body.MaxBytes, defaultFeedBytes), Column: strings.TrimSpace(in.Body.Column),
-		AllowShrink: in.Body.AllowShrink, OutsideOnly: in.Body.OutsideOnly,
+		AllowShrink: in.Body.AllowShrink, OutsideOnly: takesOnlyOutside(f.View(), in.Name, &in.Body),
 	}
 	if in.Body.Header != "" {
 		if u.Scheme == "file" {
@@ -65,6 +65,17 @@ func putFeed(ctx context.Context, f api.Fleet, in *putFeedInput) (*listOutput, e
 		}
 	}
 	return setFeed(ctx, f, in.WriteInput, in.MatchInput, in.Name, source)
+}
+
+// takesOnlyOutside returns the feed's setting outside_only. A request without it must not change what an existing feed blocks.
+func takesOnlyOutside(v *fsm.View, name string, r *wire.ListSourceRequest) bool {
+	if r.OutsideOnly || r.IncludeInside {
+		return r.OutsideOnly
+	}
+	if list, _, found := v.List(name); found && list.Source.URL != "" {
+		return list.Source.OutsideOnly
+	}
+	return true
 }
 
 func deleteFeed(ctx context.Context, f api.Fleet, in *deleteListInput) (*listOutput, error) {

@@ -17,6 +17,7 @@ var (
 	})
 	_ = objects.Configure(objects.Section{
 		Name: "feeds", Order: 31, Put: "put-list-source", Delete: "delete-list-source", Entries: feedEntries,
+		Explicit: map[string]any{"outside_only": false},
 	})
 )
 

@@ -39,7 +39,9 @@ type ListSourceRequest struct {
 	Column      string `json:"column,omitempty" maxLength:"255" doc:"Column of a table that has the addresses, as in PUT /v1/lists/{name}" example:"network"`
 	Header      string `json:"header,omitempty" maxLength:"4096" doc:"A secret header, as Name: value. The value xxxxx keeps the stored one"`
 	AllowShrink bool   `json:"allow_shrink,omitempty" doc:"Accept content that is much smaller than before, and JSON that is null or []"`
-	OutsideOnly bool   `json:"outside_only,omitempty" doc:"Leave out entries with addresses of VMs, nodes and the fleet's networks"`
+	OutsideOnly bool   `json:"outside_only,omitempty" doc:"Leave out entries with addresses of VMs, nodes and the fleet's networks. If it is missing, a new feed does, and an existing one keeps its setting"`
+	// IncludeInside sends outside_only as false, so that the feed may restrict your own VMs.
+	IncludeInside bool `json:"-"`
 }
 
 // ListPatchRequest changes a list. Missing fields stay as they are.

@@ -65,7 +65,7 @@ func (r *Resource) export(ctx context.Context, in *api.ReadInput) (*api.StateOut
 				delete(e.values, key)
 			}
 			table.Secrets = e.secrets
-			entries[name], out.Tables = e.values, append(out.Tables, table)
+			entries[name], out.Tables = merge(s.Explicit, e.values), append(out.Tables, table)
 		}
 		if len(entries) == 0 {
 			continue

@@ -23,6 +23,8 @@ type Section struct {
 	Ignored []string
 	// Defaults optionally has the values of keys that an entry leaves out. It is encoded as JSON.
 	Defaults any
+	// Explicit has zero values that an export writes although the entry's JSON omits them, because a new entry has another default.
+	Explicit map[string]any
 	// Only is the id of the single entry, if the section is one table of settings.
 	Only string
 	// Merges is true if keys that an entry leaves out keep their values, unless the admin prunes. Only implies it.

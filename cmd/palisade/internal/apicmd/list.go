@@ -109,6 +109,8 @@ func printOneList(t console.Terminal, l *client.List) error {
 		}
 		if s.OutsideOnly {
 			cli.Printf(t, "  takes    only addresses outside the fleet\n")
+		} else {
+			cli.Printf(t, "  takes    also addresses of your own VMs\n")
 		}
 		if s.CheckedAt.IsZero() {
 			cli.Printf(t, "  checked  not yet, as far as this node knows (the leader loads lists)\n")
@@ -291,7 +293,7 @@ type ListSourceCmd struct {
 	Column      string `placeholder:"COLUMN" help:"Column of a table that has the addresses, by name or number; FIRST,LAST for the two of a range."`
 	HeaderFile  string `placeholder:"FILE" help:"File with a secret header for the server, such as X-Api-Key: KEY; - for standard input."`
 	AllowShrink bool   `scope:"" help:"Accept content that is much smaller than before, and an empty JSON list. For feeds of short bans."`
-	OutsideOnly bool   `help:"Leave out entries with addresses of VMs, nodes and the fleet's networks."`
+	OutsideOnly *bool  `negatable:"" help:"Leave out entries with addresses of VMs, nodes and the fleet's networks. On by default for a new feed; --no-outside-only turns it off."`
 	None        bool   `noedit:"" help:"Stop loading it; its content stays."`
 	Writing
 }
@@ -318,7 +320,8 @@ func (c *ListSourceCmd) Run(ctx context.Context, g *cli.Globals) error {
 		c.URL = text.Trim(c.URL)
 	}
 	source := client.ListSourceRequest{
-		URL: c.URL, Interval: c.Interval, MaxBytes: c.MaxBytes, Column: c.Column, AllowShrink: c.AllowShrink, OutsideOnly: c.OutsideOnly,
+		URL: c.URL, Interval: c.Interval, MaxBytes: c.MaxBytes, Column: c.Column, AllowShrink: c.AllowShrink,
+		OutsideOnly: c.OutsideOnly == nil || *c.OutsideOnly,
 	}
 	if c.HeaderFile != "" {
 		var err error

@@ -16,6 +16,7 @@ const defaultFeedBytes = 32 << 20
 func (c *ListSourceCmd) save(ctx context.Context, t console.Terminal, api *client.Client, request client.ListSourceRequest) error {
 	var list client.List
 	w := c.write()
+	leftToAPI := c.OutsideOnly == nil && !edit.Partial(t) // which keeps the setting of an existing feed
 	// feedOf writes defaults as the request does, so that they do not look like changes.
 	feedOf := func(s *wire.ListSource) client.ListSourceRequest {
 		feed := client.ListSourceRequest{
@@ -37,11 +38,19 @@ func (c *ListSourceCmd) save(ctx context.Context, t console.Terminal, api *clien
 			if err != nil || stored.Source == nil {
 				return nil, err
 			}
-			return &edit.Stored[client.ListSourceRequest]{Value: feedOf(stored.Source), Revision: stored.Revision}, nil
+			old := &edit.Stored[client.ListSourceRequest]{Value: feedOf(stored.Source), Revision: stored.Revision}
+			if leftToAPI {
+				old.Synonyms = map[string]string{"outside_only": "true"}
+			}
+			return old, nil
 		},
 		Write: func(feed client.ListSourceRequest, revision uint64) (saved client.ListSourceRequest, err error) {
 			if edit.Partial(t) || w.Key == "" { // a repeated set with the same key must be the same request
 				w.IfMatch = revision
+			}
+			feed.IncludeInside = !feed.OutsideOnly
+			if leftToAPI {
+				feed.OutsideOnly = false
 			}
 			list, err = api.PutListSource(ctx, c.Name, feed, w)
 			if list.Source != nil {
