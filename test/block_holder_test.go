@@ -37,7 +37,7 @@ func TestABlockOnAnAddressLastsWhileItsCustomerHasIt(t *testing.T) {
 	ofSeller := flows()
 	f.Passing(ofSeller)
 	run("vm", "set", "guest1", "--owner", "ann")
-	text := run("block", "add", guest.Addr.String(), "--while-held", "--wait", "--timeout", "60s")
+	text := run("block", "add", guest.Addr.String(), "--wait", "--timeout", "60s")
 	blocked := time.Now()
 	if !strings.Contains(text, "while ann has the address") {
 		t.Errorf("the answer does not name the customer: %s", text)

@@ -16,6 +16,7 @@ import (
 
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/test/rig"
 )
 
 // tenant is a VM that uses the namespace and the tap of one of the fleet's guests. These stay, while the VM, its owner and its addresses
@@ -54,8 +55,13 @@ func TestSlowWhatCutsAVM(t *testing.T) {
 		switch kind := rnd.IntN(8); {
 		case kind < 2 || len(blocks) == 0:
 			target := []client.Target{{VM: tn.id}, {Account: tn.owner}, {Prefix: tn.address4}}[rnd.IntN(3)]
-			b, _ := l.Block(t, "node-1", target)
-			blocks = append(blocks, b.ID)
+			// A block on an address must outlast its holder here, because a later step lifts it.
+			request := client.BlockRequest{Target: target, Reason: "abuse", KeepOnAddress: true}
+			w, err := l.Clients["node-1"].AddBlock(t.Context(), request, rig.InForce())
+			if !w.Confirmed {
+				t.Fatalf("block %s is not confirmed: %v", target, err)
+			}
+			blocks = append(blocks, w.Block.ID)
 			what = "block " + target.String()
 		case kind < 4:
 			i := rnd.IntN(len(blocks))

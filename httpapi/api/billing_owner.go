@@ -37,7 +37,7 @@ func (p *MistakeCheck) OwnerRefusal(vm *fsm.VM, owner string, sameService bool) 
 				account, TooNarrow(c, "to choose for which VMs it counts", Covering(fsm.ScopeOperator)))
 		}
 	}
-	if holdsBlockedAddress(v, vm) {
+	if !sameService && holdsBlockedAddress(v, vm) { // with its service, the VM takes the block along
 		field := wire.FieldError{Location: "body.owner", Message: "would end a block on an address of the VM", Value: owner}
 		return ProblemAt(wire.CodeForbidden, field, "an address of VM %s is blocked while its owner has it; %s",
 			vm.ID, TooNarrow(c, "to change the owner", Covering(fsm.ScopeOperator)))

@@ -31,7 +31,9 @@ type BlockRequest struct {
 
 	NewOnly bool `json:"new_only,omitempty" doc:"For a list: listed addresses can't connect to your VMs, but your VMs can still connect to them. The direction must be out or empty"`
 
-	WhileHeld bool `json:"while_held,omitempty" doc:"For a prefix that one customer has: the block ends when it goes to another customer"`
+	WhileHeld bool `json:"while_held,omitempty" doc:"For a prefix that one customer has: the block ends when it goes to another customer. If it is missing, that holds for a customer's address, unless the reason is legal or only billing tells who has the address"`
+	// KeepOnAddress sends while_held as false, so that the block also applies to later holders of the address.
+	KeepOnAddress bool `json:"-"`
 
 	MailCustomer string `json:"mail_customer,omitempty" enum:"yes,no" doc:"Whether the customer is mailed, if mails to customers are on. By default yes, except for the reasons unpaid and legal"`
 

@@ -42,3 +42,26 @@ func (r *ListSourceRequest) UnmarshalJSON(data []byte) error {
 	r.OutsideOnly, r.IncludeInside = split(doc.OutsideOnly)
 	return nil
 }
+
+type blockFields BlockRequest // without its methods
+
+type blockJSON struct {
+	blockFields
+	WhileHeld *bool `json:"while_held,omitempty"`
+}
+
+// MarshalJSON implements json.Marshaler.
+func (r BlockRequest) MarshalJSON() ([]byte, error) {
+	return json.Marshal(blockJSON{blockFields(r), optional(r.WhileHeld, r.KeepOnAddress)})
+}
+
+// UnmarshalJSON implements json.Unmarshaler.
+func (r *BlockRequest) UnmarshalJSON(data []byte) error {
+	doc := blockJSON{blockFields(*r), optional(r.WhileHeld, r.KeepOnAddress)}
+	if err := json.Unmarshal(data, &doc); err != nil {
+		return err
+	}
+	*r = BlockRequest(doc.blockFields)
+	r.WhileHeld, r.KeepOnAddress = split(doc.WhileHeld)
+	return nil
+}

@@ -33,6 +33,10 @@ func (s *Resource) addBlock(ctx context.Context, in *addBlockInput) (*blockOutpu
 	if p != nil {
 		return nil, p
 	}
+	if wantsDefaultHolder(&in.Body) {
+		v := s.Opts.Backend.View()
+		op = withDefaultHolder(v, op, firstResult(v, api.CallerOf(ctx).Actor, in.Key, ""))
+	}
 	if in.Body.Upstream && !s.Fleet().Answered(ctx, in.Key) {
 		if err := s.Opts.Upstream.Check(ctx, s.Fleet(), op); err != nil {
 			return nil, err

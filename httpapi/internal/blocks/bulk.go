@@ -273,12 +273,7 @@ func (b *bulkRun) failure(err error) *wire.Problem {
 // flush commits the pending elements and writes their results. An error is the answer to the whole request, because its first commit
 // failed.
 func (b *bulkRun) flush() error {
-	var ops []fsm.Op
-	for _, e := range b.pending {
-		if e.problem == nil {
-			ops = append(ops, e.op)
-		}
-	}
+	ops := b.pendingOps()
 	defer func() { b.pending, b.size = b.pending[:0], 0 }()
 	refused := len(ops) < len(b.pending)
 	switch {
@@ -311,6 +306,31 @@ func (b *bulkRun) flush() error {
 	}
 	b.results(view, res)
 	return nil
+}
+
+// pendingOps returns the ops of the pending elements that are not refused, with their defaults.
+func (b *bulkRun) pendingOps() (ops []fsm.Op) {
+	v, actor := b.s.Opts.Backend.View(), api.CallerOf(b.ctx).Actor
+	var first fsm.Result // of an earlier attempt at this chunk
+	if b.chunks == 0 {
+		first = firstResult(v, actor, b.in.Key, "#0")
+	} else {
+		first, _ = v.Remembered(actor, b.present+"#"+strconv.Itoa(b.chunks))
+	}
+	for _, e := range b.pending {
+		if e.problem != nil {
+			continue
+		}
+		if e.defaultHolder {
+			var item fsm.Result
+			if len(ops) < len(first.Items) {
+				item = first.Items[len(ops)]
+			}
+			e.op = withDefaultHolder(v, e.op.(fsm.AddBlock), item)
+		}
+		ops = append(ops, e.op)
+	}
+	return ops
 }
 
 // commit commits one chunk, or only tries it in a dry run. An error has the wire.Problem to answer with, also if the

@@ -64,6 +64,7 @@ type element struct {
 	op                fsm.Op
 	actor             string            // of a LiftReason: only blocks that this caller created are lifted; "": all
 	note              string            // of a lift by target, because LiftReason has none
+	defaultHolder     bool              // of an AddBlock: see wantsDefaultHolder
 	fields            func() api.Fields // of op, for its refusal
 	problem           *wire.Problem
 }
@@ -207,7 +208,7 @@ func (d *bulkDecoder) element(c *api.Caller, line []byte) element {
 		return element{problem: api.RefuseField("body.upstream", true, "is only possible for one block at a time, by POST /v1/blocks")}
 	}
 	op, p := api.AddOp(c, &in)
-	return element{op: op, problem: p, fields: func() api.Fields { return api.AddFields(&in) }}
+	return element{op: op, problem: p, defaultHolder: wantsDefaultHolder(&in), fields: func() api.Fields { return api.AddFields(&in) }}
 }
 
 func liftElement(in *wire.BulkLift) element {

@@ -87,11 +87,16 @@ func assignedText(v *fsm.View, b *fsm.Block) string {
 		if !assigned {
 			continue
 		}
-		text := "this block stays on the address if the platform gives it to another customer"
-		if a.Use == fsm.UseTranslated {
-			text += ", and works only where packets pass a node before NAT"
+		var limits []string
+		if b.Holder == nil {
+			limits = append(limits, "stays on the address if the platform gives it to another customer")
 		}
-		return text + "; to stop its present holder, block the VM " + vm.ID
+		if a.Use == fsm.UseTranslated {
+			limits = append(limits, "works only where packets pass a node before NAT")
+		}
+		if len(limits) > 0 {
+			return "this block " + strings.Join(limits, ", and ") + "; to stop its present holder, block the VM " + vm.ID
+		}
 	}
 	return ""
 }

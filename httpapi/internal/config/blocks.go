@@ -109,7 +109,7 @@ func (p *planner) putBlock(ctx context.Context, s *step) *wire.Problem {
 	}
 	switch {
 	case existing == nil, existing != old && !existing.EndsAt.IsZero(): // somebody else's temporary block stays as it is
-		problem = s.route.Call(ctx, api.SimulatedRequest{Body: s.values, Force: p.request.Force})
+		problem = s.route.Call(ctx, api.SimulatedRequest{Body: blockRequest(s), Force: p.request.Force})
 	case existing.Note != wanted.Note || existing.PublicNote != wanted.PublicNote || !existing.EndsAt.IsZero():
 		problem = p.draft.add(ctx, fsm.PatchBlock{ID: existing.ID, Note: &wanted.Note, PublicNote: &wanted.PublicNote, EndsAt: &time.Time{}})
 	}
@@ -130,6 +130,11 @@ func (p *planner) putBlock(ctx context.Context, s *step) *wire.Problem {
 		return nil
 	}
 	return p.draft.add(ctx, kindBlockName.Put(s.name, wanted.blockRule, nil))
+}
+
+// blockRequest returns the request that adds the block of an entry. A standing block never ends by itself, whoever has its address.
+func blockRequest(s *step) fleetconfig.Values {
+	return merge(s.values, fleetconfig.Values{"while_held": false})
 }
 
 // forceListBlock lifts the limit of addresses from a block on a list that was made without force. A feed's size shows only after the first
@@ -154,7 +159,7 @@ func (p *planner) normalizeBlock(ctx context.Context, s *step) (wanted standingB
 	checkpoint := *p.draft
 	defer func() { *p.draft = checkpoint }()
 	if problem = p.removeBlock(ctx, s.name); problem == nil { // the number of blocks on all VMs is limited
-		problem = s.route.Call(api.WithWarnings(ctx, http.Header{}), api.SimulatedRequest{Body: s.values, Force: true})
+		problem = s.route.Call(api.WithWarnings(ctx, http.Header{}), api.SimulatedRequest{Body: blockRequest(s), Force: true})
 	}
 	if problem != nil {
 		return wanted, problem

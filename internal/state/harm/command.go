@@ -43,6 +43,8 @@ func addBlock(b *fsm.Block, start, end time.Time) string {
 	}
 	if b.Holder != nil {
 		line += " --while-held"
+	} else if b.Target.Prefix.IsValid() {
+		line += " --no-while-held"
 	}
 	if b.MailCustomer != "" { // otherwise a secret block would be mailed
 		line += " --mail-customer " + shellescape.Quote(b.MailCustomer)

@@ -168,6 +168,8 @@ func TestCommandsRepeatWhatIsMissing(t *testing.T) {
 			Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 8000}}},
 		"--list l --reason r --kind limit --rate 9pps --until 2030-01-01T00:00:00Z": {
 			Target: fsm.Target{List: "l"}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 9}}, ConfirmBy: now},
+		"--prefix 192.0.2.8 --reason r --no-while-held": {
+			Target: fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.8/32")}, Terms: fsm.Terms{Kind: fsm.Drop}},
 		"--prefix 192.0.2.7 --reason r --kind redirect --redirect-to 192.0.2.1:80 --while-held": {
 			Target: fsm.Target{Prefix: netip.MustParsePrefix("192.0.2.7/32")}, Terms: fsm.Terms{Kind: fsm.Redirect, RedirectTo: netip.MustParseAddrPort("192.0.2.1:80")}, Holder: &fsm.Holder{}},
 	} {

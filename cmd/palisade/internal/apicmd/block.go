@@ -112,7 +112,7 @@ type BlockAddCmd struct {
 	For           span   `sets:"duration" xor:"end" placeholder:"DURATION" help:"End automatically this long after the start, for example 72h or 7d."`
 	Until         moment `sets:"ends_at" xor:"end" placeholder:"TIME" help:"End automatically at this time."`
 	ConfirmWithin span   `placeholder:"DURATION" help:"End automatically this long after the start, unless it is confirmed before."`
-	WhileHeld     bool   `help:"For a customer's address: end automatically when it goes to another customer."`
+	WhileHeld     *bool  `negatable:"" help:"For a customer's address: end automatically when it goes to another customer. On by default, except for the reason legal; --no-while-held turns it off."`
 	Force         bool   `help:"Allow a block that is wider than the settings allow, or that cuts off an administrator. Needs the role admin."`
 	Upstream      bool   `help:"Make routers outside of the fleet discard packets to TARGET, too, if an attack fills the uplink."`
 	Waiting
@@ -152,8 +152,11 @@ func (c *BlockAddCmd) Run(ctx context.Context, g *cli.Globals) error {
 	req := client.BlockRequest{
 		Target: c.target(c.Target), Kind: c.kind(), Direction: cmp.Or(c.Direction, "both"), RedirectTo: c.RedirectTo,
 		Reason: c.Reason, Note: c.Note, PublicNote: c.PublicNote, StartsAt: c.At.Time, EndsAt: c.Until.Time, Duration: string(c.For),
-		ConfirmWithin: string(c.ConfirmWithin), Force: c.Force, Upstream: c.Upstream, PublicOnly: c.PublicOnly, WhileHeld: c.WhileHeld,
+		ConfirmWithin: string(c.ConfirmWithin), Force: c.Force, Upstream: c.Upstream, PublicOnly: c.PublicOnly,
 		MailCustomer: c.MailCustomer, NewOnly: c.NewOnly,
+	}
+	if c.WhileHeld != nil {
+		req.WhileHeld, req.KeepOnAddress = *c.WhileHeld, !*c.WhileHeld
 	}
 	if c.NewOnly {
 		req.Direction = cmp.Or(c.Direction, "out")

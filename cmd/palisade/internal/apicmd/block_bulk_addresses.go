@@ -19,6 +19,7 @@ type AddressBlocks struct {
 	Until       moment `sets:"ends_at" xor:"end" placeholder:"TIME" help:"For addresses: end automatically at this time."`
 	EndColumn   string `xor:"end" placeholder:"COLUMN" help:"Column of a table that has each block's duration or end, by name or number."`
 	NoEnd       bool   `xor:"end" help:"For addresses: block until unblocked, even if the file has durations or ends."`
+	NoWhileHeld bool   `help:"For addresses: keep the block on a customer's address when that goes to another customer."`
 	Column      string `placeholder:"COLUMN" help:"Column of a table that has the addresses, by name or number; FIRST,LAST for the two of a range."`
 	SkipInvalid bool   `help:"Leave out lines with an invalid address or end. Without it, one such line prevents all blocks."`
 }
@@ -64,6 +65,7 @@ func (c *AddressBlocks) requests(ctx context.Context, g *cli.Globals, raw []byte
 	}
 	request := client.BlockRequest{
 		Reason: cmp.Or(c.Reason, "manual"), Note: c.Note, Direction: c.Direction, Duration: string(c.For), EndsAt: c.Until.Time,
+		KeepOnAddress: c.NoWhileHeld,
 	}
 	var body bytes.Buffer
 	var lines lineNumbers

@@ -100,6 +100,7 @@ func (m *merger) requestFor(b *client.Block) client.BlockRequest {
 			m.t.Note("note: the block on %s no longer ends by itself when another customer gets the address\n", b.Target)
 		}
 	}
+	r.KeepOnAddress = b.Target.Prefix != "" && !r.WhileHeld
 	return r
 }
 

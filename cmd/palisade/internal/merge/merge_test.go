@@ -52,3 +52,9 @@ func TestADeclaredVMIsTheImportedOneOnlyIfAllItsDataMatch(t *testing.T) {
 		}
 	}
 }
+
+func TestAnImportedBlockStaysOnItsAddress(t *testing.T) {
+	if r := new(merger).requestFor(&client.Block{Target: client.Target{Prefix: "192.0.2.7"}}); !r.KeepOnAddress {
+		t.Errorf("the copy may end when the address changes hands: %+v", r)
+	}
+}

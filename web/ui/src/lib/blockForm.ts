@@ -26,6 +26,8 @@ export interface BlockForm {
   upstream: boolean;
   publicOnly: boolean;
   newOnly: boolean;
+  /** Whether a block on a customer's address ends when the address changes hands. null: the node decides. */
+  whileHeld: boolean | null;
 }
 
 export const reasons = ['abuse', 'attack', 'unpaid', 'maintenance', 'legal', 'manual'];
@@ -34,6 +36,7 @@ export function emptyForm(target: Target | undefined, reason: string): BlockForm
   return {
     target, kind: 'drop', direction: 'both', ports: '', rate: '10', rateUnit: 'mbit', gateRate: '', redirectTo: '', reason, note: '', publicNote: '',
     start: '', end: '', confirmWithin: '', force: false, upstream: false, publicOnly: false, newOnly: false, mailCustomer: '',
+    whileHeld: null,
   };
 }
 
@@ -90,6 +93,7 @@ export function requestOf(f: BlockForm, times: Times | null): BlockRequest | nul
   if (f.confirmWithin) r.confirm_within = f.confirmWithin;
   if (f.publicOnly && canSparePrivate(f)) r.public_only = true;
   if (isNewOnly(f)) Object.assign(r, { new_only: true, direction: 'out' });
+  if (f.whileHeld === false && f.target.prefix) r.while_held = false;
   if (f.mailCustomer) r.mail_customer = f.mailCustomer;
   if (f.force) r.force = true;
   if (f.upstream && canUpstream(f)) r.upstream = true;

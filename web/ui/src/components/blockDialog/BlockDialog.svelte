@@ -153,11 +153,11 @@
   const missing = $derived(typed.start.problem || typed.end.problem || t().block.incomplete);
   const blocked = $derived(!complete ? missing : refused ? plain(refusal(refused)) : '');
 
-  let whileHeld = $state(true);
+  const whileHeld = $derived(f.whileHeld ?? (pasted ? [...trials.values()].some((r) => r.block?.holder) : !!preview?.would.block?.holder));
   const offersWhileHeld = $derived(pasted ? [...trials.values()].some((r) => r.impact?.holder) : !!preview?.impact?.holder);
-  /** Adds while_held to the requests for addresses that one customer has. It asks the node if the user was faster than the preview. */
+  /** Adds while_held, if it was chosen, for the addresses that one customer has. It asks the node if the preview is not ready. */
   async function withHolders(requests: BlockRequest[]): Promise<BlockRequest[]> {
-    if (!whileHeld || !requests.some((r) => r.target.prefix)) return requests;
+    if (!f.whileHeld || !requests.some((r) => r.target.prefix)) return requests;
     const previewed = pasted ? trial : [{ index: 0, impact: preview?.impact }];
     const answers = looking || previewError ? await bulk(requests.map((add) => ({ add })), { dryRun: true }) : previewed;
     const held = new Set(answers.filter((r) => r.impact?.holder).map((r) => r.index));
@@ -236,7 +236,7 @@
         {/if}
         <Recipes bind:form={f} {billing} {stranger} />
         <BlockTimes bind:form={f} times={typed} />
-        {#if offersWhileHeld}<label class="check"><input id="b-while-held" type="checkbox" bind:checked={whileHeld} />{t().block.whileHeld}</label>{/if}
+        {#if offersWhileHeld}<label class="check"><input id="b-while-held" type="checkbox" bind:checked={() => whileHeld, (on) => (f.whileHeld = on)} />{t().block.whileHeld}</label>{/if}
         <details>
           <summary><span class="label">{t().block.details}</span> <span class="small muted" data-summary>{summaryOf(f)}</span></summary>
           <div class="stack more"><BlockDetails bind:form={f} {billing} list={isList} /></div>

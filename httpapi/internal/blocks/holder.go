@@ -1,0 +1,58 @@
+package blocks
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/syncstate"
+)
+
+// wantsDefaultHolder reports whether a request leaves it to the API whether its block ends when the address changes hands.
+func wantsDefaultHolder(r *wire.BlockRequest) bool {
+	return r.Target.Prefix != "" && !r.WhileHeld && !r.KeepOnAddress && r.Reason != fsm.ReasonLegal
+}
+
+// withDefaultHolder binds a block to the customer who has its address. first is the result of an earlier attempt with the same
+// idempotency key, or zero: a retry must propose the same op, even if the address has changed hands since.
+func withDefaultHolder(v *fsm.View, op fsm.AddBlock, first fsm.Result) fsm.AddBlock {
+	if first.Block != nil {
+		op.Holder = first.Block.Holder
+	} else {
+		op.Holder = defaultHolder(v, op.Target.Prefix)
+	}
+	return op
+}
+
+// defaultHolder returns the customer for whom a block on a prefix is meant, nil if it is meant for the addresses themselves.
+func defaultHolder(v *fsm.View, p netip.Prefix) *fsm.Holder {
+	for vm := range v.VMsWithin(p) {
+		// Billing's word can't end a block, so its report of the next holder would be refused. Without a holder the report counts, and
+		// block_inherited names the new customer.
+		if isAddressOf(vm, p) && !syncstate.DependsOnBilling(v, vm, p) {
+			impact, _ := v.Impact(fsm.Target{Prefix: p}) // it refuses only unknown VMs
+			return impact.Holder
+		}
+	}
+	return nil
+}
+
+// isAddressOf reports whether a prefix is no more than what a VM was given. A block on a wider network is meant for all VMs in it, even
+// if it has only one now.
+func isAddressOf(vm *fsm.VM, p netip.Prefix) bool {
+	const subnetBits = 64 // a guest picks its IPv6 addresses in such a subnet
+	return slices.ContainsFunc(vm.HeldAddresses(), func(held netip.Prefix) bool {
+		return held.Overlaps(p) && min(held.Bits(), subnetBits) <= p.Bits()
+	})
+}
+
+// firstResult returns the stored result for an idempotency key, zero if there is none. part is as in api.PresentKey.
+func firstResult(v *fsm.View, actor, key, part string) fsm.Result {
+	if key == "" {
+		return fsm.Result{}
+	}
+	first, _ := v.Remembered(actor, api.PresentKey(v, v.Time(), actor, key, part)+part)
+	return first
+}
