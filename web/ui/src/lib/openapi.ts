@@ -110,6 +110,12 @@ export interface components {
             text: string;
             time: components["schemas"]["ParsedTime"];
         };
+        Admission: {
+            accounts: number;
+        };
+        AdmitRequest: {
+            actor: string;
+        };
         AllowMACRequest: {
             force?: boolean;
             mac: string;
@@ -340,6 +346,7 @@ export interface components {
         AssignedAddress: {
             address: string;
             source: string;
+            trusted?: boolean;
             use: string;
         };
         Assignment: {
@@ -505,6 +512,8 @@ export interface components {
             problem?: string;
             reason: string;
             shares_clients?: boolean;
+            stopped?: number;
+            trusts_addresses?: boolean;
             trusts_names?: boolean;
         };
         BillingSyncs: {
@@ -519,6 +528,7 @@ export interface components {
             direction: "both" | "in" | "out";
             ends_at?: string;
             exceptions?: components["schemas"]["BlockException"][];
+            forced?: boolean;
             freed_vms?: number;
             grace_until?: string;
             holder?: components["schemas"]["Target"];
@@ -2623,10 +2633,12 @@ export interface components {
             not_cut_off?: components["schemas"]["NotCutOff"][];
             problem?: components["schemas"]["Problem"];
             refused: number;
+            replaced?: string[];
             results: components["schemas"]["BulkResult"][];
             services: components["schemas"]["ServiceResult"][];
             still_blocked?: components["schemas"]["StillBlocked"][];
             titles?: string[];
+            trusts_addresses?: boolean;
             trusts_names?: boolean;
             unconfirmed?: string[];
             vanished?: string[];
@@ -2905,6 +2917,7 @@ export interface components {
         SpoofingOverview: {
             checked: number;
             items: components["schemas"]["SpoofingVM"][];
+            only_mac: number;
             silent: components["schemas"]["SilentNode"][];
         };
         SpoofingVM: {
@@ -3022,6 +3035,7 @@ export interface components {
             blocked: number;
             changed: number;
             dry_run?: boolean;
+            ignored_columns?: string[];
             kept: number;
             lifted: number;
             not_cut_off?: components["schemas"]["NotCutOff"][];
@@ -3220,6 +3234,11 @@ export interface components {
         TrafficWaiver: {
             /** @enum {string} */
             waive: "unsolicited" | "attacks";
+        };
+        TrustedAddresses: {
+            actor: string;
+            force?: boolean;
+            trusted: boolean;
         };
         TrustedNames: {
             actor: string;
@@ -3783,6 +3802,8 @@ export type AddedStep = components["schemas"]["AddedStep"];
 export type Addition = components["schemas"]["Addition"];
 export type AdditionRequest = components["schemas"]["AdditionRequest"];
 export type AddressAt = components["schemas"]["AddressAt"];
+export type Admission = components["schemas"]["Admission"];
+export type AdmitRequest = components["schemas"]["AdmitRequest"];
 export type AllowMACRequest = components["schemas"]["AllowMACRequest"];
 export type AllowedMAC = components["schemas"]["AllowedMAC"];
 export type AllowedMACs = components["schemas"]["AllowedMACs"];
@@ -4157,6 +4178,7 @@ export type TrafficSource = components["schemas"]["TrafficSource"];
 export type TrafficStatement = components["schemas"]["TrafficStatement"];
 export type TrafficSums = components["schemas"]["TrafficSums"];
 export type TrafficWaiver = components["schemas"]["TrafficWaiver"];
+export type TrustedAddresses = components["schemas"]["TrustedAddresses"];
 export type TrustedNames = components["schemas"]["TrustedNames"];
 export type UnblockRequest = components["schemas"]["UnblockRequest"];
 export type Unblocking = components["schemas"]["Unblocking"];

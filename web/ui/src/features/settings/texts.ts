@@ -8,7 +8,10 @@ const en = {
   conflict: 'Somebody else has changed this section. Discard your changes to see theirs.',
   groups: { blocking: 'Blocking', customers: 'Customers', vms: 'VM lifecycle', security: 'Security', cluster: 'Cluster' },
   sections: {
-    limits: { title: 'Safety limits', about: 'A block above these limits must be confirmed, or forced by an admin. Only admins can exceed the limit of VMs.' },
+    limits: {
+      title: 'Safety limits',
+      about: 'A block above these limits must be confirmed, or forced by an admin. Only admins can exceed the limit of VMs.',
+    },
     grace: { title: 'Grace periods', about: 'Choose how much extra time billing and operators can give a customer.' },
     site: { title: 'Customer pages', about: 'Once this is set up, customers get a signed URL that shows what is restricted and why.' },
     suspension: {
@@ -76,7 +79,10 @@ const ru: typeof en = {
   conflict: 'Этот раздел уже изменил кто-то другой. Отмените свои изменения, чтобы увидеть новые значения.',
   groups: { blocking: 'Блокировки', customers: 'Клиенты', vms: 'Учёт машин', security: 'Безопасность', cluster: 'Кластер' },
   sections: {
-    limits: { title: 'Защита от ошибок', about: 'Блокировку сверх этих лимитов нужно подтвердить или создать принудительно. Лимит машин может превысить только администратор.' },
+    limits: {
+      title: 'Защита от ошибок',
+      about: 'Блокировку сверх этих лимитов нужно подтвердить или создать принудительно. Лимит машин может превысить только администратор.',
+    },
     grace: { title: 'Отсрочки', about: 'Укажите, какую отсрочку могут дать клиенту биллинг и операторы.' },
     site: { title: 'Страницы клиентов', about: 'После настройки клиенты получают ссылку, по которой видно, что ограничено и почему.' },
     suspension: {
