@@ -148,3 +148,33 @@ func TestTheLimitIsOnlyForUnpaid(t *testing.T) {
 	b.want(http.StatusOK, `"blocked":6`, http.MethodPut, "/v1/sync/abuse", apitest.Tokens()["root"], all)
 	b.want(http.StatusOK, `"blocked":0`, http.MethodPut, "/v1/sync/unpaid", apitest.Tokens()["root"], all)
 }
+
+func TestASingleSuspensionLeavesTheAdmission(t *testing.T) {
+	eachFeed(t, func(d *debtorFeed) {
+		if d.list || d.token != "shop-token" {
+			return
+		}
+		d.send(`"blocked":10`, 0, 10, "")
+		d.send(`"blocked":0`, 0, 25, "")
+		d.admit(http.StatusOK, apitest.Tokens()["root"])
+		d.later(time.Second)
+		d.report(d.now, false, `{"id":"24","vm":"vm24","state":"suspended"}`)
+		d.send(`"blocked":14`, 0, 25, "")
+	})
+}
+
+func TestUndoDoesNotEvadeTheLimit(t *testing.T) {
+	b := newBed(t, 8, nil)
+	ask := func(status int, method, path, body string) {
+		t.Helper()
+		b.want(status, "", method, path, "shop-token", body)
+	}
+	for i := range 6 {
+		ask(http.StatusCreated, http.MethodPost, "/v1/blocks", fmt.Sprintf(`{"target":{"vm":"vm%d"},"reason":"unpaid"}`, i))
+		ask(http.StatusOK, http.MethodDelete, fmt.Sprint("/v1/blocks/b", i+1), "")
+		if i == 4 {
+			ask(http.StatusOK, http.MethodPost, "/v1/blocks/b1/undo", "")
+		}
+	}
+	ask(http.StatusConflict, http.MethodPost, "/v1/blocks/b2/undo", "")
+}

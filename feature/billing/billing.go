@@ -56,7 +56,8 @@ func parts(n feature.Node) feature.Parts {
 		Problems: append([]feature.Problem{{
 			Code: "billing_limit", Severity: fsm.Warning,
 			Advice: "If these blocks are intended, run palisade billing admit, or raise the limit with palisade account limit. " +
-				"If not, correct the query; or, if its token is stolen, delete that and lift what it has blocked.",
+				"If not, correct the query, or run palisade billing forget for a caller that no longer reports. " +
+				"If its token is stolen, delete that, and lift what it has blocked.",
 			Look: func(time.Time) string {
 				if !leads.Load() {
 					return ""

@@ -46,6 +46,10 @@ const billingHour = time.Hour
 // blocked. Blocks that an admin has admitted do not count. former maps VMs that changed hands in that hour to their earlier owners; see
 // Past.FormerOwners.
 func BlockedByBilling(v *fsm.View, former map[string]string, now time.Time) map[string]map[string]bool {
+	return blockedByBilling(v, former, now, false)
+}
+
+func blockedByBilling(v *fsm.View, former map[string]string, now time.Time, withLifted bool) map[string]map[string]bool {
 	out := map[string]map[string]bool{}
 	add := func(actor string, accounts map[string]bool) {
 		if out[actor] == nil {
@@ -63,7 +67,7 @@ func BlockedByBilling(v *fsm.View, former map[string]string, now time.Time) map[
 		if now.Sub(b.CreatedAt) >= billingHour {
 			break
 		}
-		if b.Reason == fsm.ReasonUnpaid && !b.State.Over() && b.CreatedAt.After(admittedUntil[b.Actor]) {
+		if b.Reason == fsm.ReasonUnpaid && (withLifted || !b.State.Over()) && b.CreatedAt.After(admittedUntil[b.Actor]) {
 			add(b.Actor, accountsOf(v, former, b.Target))
 		}
 	}
@@ -178,6 +182,23 @@ func (p *MistakeCheck) exceedsRate(add fsm.AddBlock) *fsm.Error {
 	}
 	maps.Copy(p.blockedBy(p.caller.Actor), more)
 	return nil
+}
+
+// undoExceedsRate refuses to restore a lifted block if the caller's blocks of the last hour exceed the limit with the lifted ones. A stolen
+// token could otherwise block and lift all customers in turns, and then undo the lifts.
+func (p *MistakeCheck) undoExceedsRate(undo fsm.UndoUnblock) *wire.Problem {
+	b, known := p.view.Block(undo.ID)
+	if p.caller.Scope != fsm.ScopeBilling || !known || !b.State.Over() {
+		return nil
+	}
+	p.blockedBy(p.caller.Actor) // finds the limit and the former owners
+	accounts := accountsOf(p.view, p.former, b.Target)
+	maps.Copy(accounts, blockedByBilling(p.view, p.former, p.now, true)[p.caller.Actor])
+	if len(accounts) <= p.maxAccounts {
+		return nil
+	}
+	return Refuse(wire.CodeTooMany, "%s has blocked more than %d accounts within an hour, so it can't undo a lift; add a new block",
+		p.caller.Actor, p.maxAccounts)
 }
 
 // mayCutOff refuses to give a VM to an account that is blocked, if the caller who blocked the account has reached the

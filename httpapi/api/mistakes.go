@@ -68,6 +68,11 @@ func (p *MistakeCheck) Refusal(op fsm.Op, force bool, fields func() Fields) *wir
 	if patch, patches := op.(fsm.PatchBlock); patches {
 		return p.confirmationRefusal(patch)
 	}
+	if undo, undoes := op.(fsm.UndoUnblock); undoes {
+		if problem := p.undoExceedsRate(undo); problem != nil {
+			return problem
+		}
+	}
 	if add, adds := op.(fsm.AddBlock); adds {
 		if refused = p.exceedsVMLimit(add); refused == nil { // first, because the other refusals advise a confirmation period
 			refused = p.WithAllReasons(add, p.blockRefusal(add))

@@ -56,7 +56,7 @@ func (r *syncRun) checkLimit(plan *syncPlan, targets []fsm.Target) *limitStop {
 		return nil
 	}
 	if extra := plan.state.Limit.Extra(r.s.Now()); extra > 0 && use.More <= extra+use.Limit { // more debtors may have come since
-		r.admitted = true
+		r.admitted = use.More
 		return nil
 	}
 	var earlier string
@@ -85,7 +85,9 @@ func (r *syncRun) recordLimit(plan *syncPlan, complete bool) error {
 		after = syncstate.Limit{Stopped: plan.stop.accounts, CountedAfter: before.CountedAfter}
 	case plan.stop != nil:
 		after.Stopped = max(before.Stopped, plan.stop.accounts)
-	case r.admitted:
+	case r.admitted > 0 && !complete && r.admitted < before.Admitted: // a single suspension has come before the report that was admitted
+		after.Admitted -= r.admitted
+	case r.admitted > 0:
 		after = syncstate.Limit{CountedAfter: r.s.Opts.Backend.View().Time()}
 	case complete, r.out.Blocked > 0 && plan.state.QueriedAt.IsZero(): // the second case: the system sends no complete reports
 		after = syncstate.Limit{CountedAfter: before.CountedAfter}

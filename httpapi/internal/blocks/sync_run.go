@@ -36,8 +36,8 @@ type syncRun struct {
 	out     wire.SyncResult
 	index   uint64       // of the state that the answer describes
 	changed []*fsm.Block // blocks that were added, changed or lifted, in this order
-	// admitted is true if an attempt has exceeded the hourly limit with an admin's consent.
-	admitted bool
+	// admitted is the number of accounts that the run blocks with an admin's consent; 0 if it is within the hourly limit.
+	admitted int
 }
 
 // run plans and commits the changes. Each write is refused if another sync has written since the plan, so concurrent syncs take effect one
