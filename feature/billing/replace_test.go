@@ -1,6 +1,7 @@
 package billing
 
 import (
+	"bytes"
 	"crypto/sha256"
 	"fmt"
 	"net/http"
@@ -20,10 +21,10 @@ import (
 func (b *bed) tableAs(token, options string, rows ...string) string {
 	b.t.Helper()
 	b.later(time.Second)
-	body := "service,account,vm,state\n"
+	body := bytes.NewBufferString("service,account,vm,state\n")
 	for _, row := range rows {
 		cells := strings.Fields(row)
-		body += fmt.Sprintf("%s,client-%[1]s,%s,%s\n", cells[0], cells[1], cells[2])
+		fmt.Fprintf(body, "%s,client-%[1]s,%s,%s\n", cells[0], cells[1], cells[2])
 	}
 	if !strings.Contains(options, "queried_at") {
 		options += "&queried_at=" + b.now.UTC().Format(time.RFC3339Nano)
@@ -31,7 +32,7 @@ func (b *bed) tableAs(token, options string, rows ...string) string {
 	if !strings.Contains(options, "complete") {
 		options += "&complete=true"
 	}
-	status, answer := b.call(http.MethodPost, servicesPath+"?format=table&by=id&set_owners=true"+options, token, body)
+	status, answer := b.call(http.MethodPost, servicesPath+"?format=table&by=id&set_owners=true"+options, token, body.String())
 	if status != http.StatusOK {
 		b.t.Fatal(answer)
 	}
@@ -174,4 +175,19 @@ func TestAReplacedSystemsOldOrderStaysBoundToItsDeletedVM(t *testing.T) {
 	if s, _ := syncstate.Read(b.f.View(), "token:shop", fsm.ReasonUnpaid).Service("1"); s.Match != syncstate.Uncertain {
 		t.Errorf("the match is %s", s.Match)
 	}
+}
+
+func TestARefusedSyncOfAReplacedSystemTakesNoBlockBack(t *testing.T) {
+	b, root := reportedByHand(t)
+	b.tableAs("shop-token", "", annOwes...)
+	b.want(http.StatusConflict, "more than half", http.MethodPut, "/v1/sync/unpaid", root, "")
+	b.tableAs("shop-token", "", allPaid...)
+	b.expect("", "more than half")
+}
+
+func TestAnEndedDebtorStaysBlockedThroughSeveralReplacements(t *testing.T) {
+	b, _ := reportedByHand(t)
+	b.tableAs(b.addToken("second", fsm.ScopeOperator), "", allPaid[1:]...)
+	b.tableAs("shop-token", "", allPaid[1:]...)
+	b.expect("a", "")
 }

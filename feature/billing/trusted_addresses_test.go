@@ -124,5 +124,9 @@ func TestTrustDoesNotPassToTheNextReporter(t *testing.T) {
 	if answer := b.tableAs("shop-token", "", annOwes...); strings.Contains(answer, `"trusts_addresses"`) {
 		t.Fatal(answer)
 	}
+	b.tableAs("shop-token", "", annOwes...)
 	b.expect("a", "palisade billing trust-addresses token:shop")
+	b.trustAddresses(http.StatusNoContent, "", `"trusted":true`)
+	b.tableAs("shop-token", "", annOwes...)
+	b.expect("a", "")
 }

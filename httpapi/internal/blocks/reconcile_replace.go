@@ -47,11 +47,11 @@ func (r *reconcileRun) noteReplaced(actor string) {
 }
 
 // lostTrust warns if an admin had trusted the addresses of a replaced system. Trust does not pass on, or any billing token could take it.
-func lostTrust(v *fsm.View, state *syncstate.State, replaced []string) (warnings []string) {
-	for _, actor := range replaced {
-		if syncstate.Read(v, actor, state.Reason).TrustsAddresses && !state.TrustsAddresses {
-			warnings = append(warnings, "the addresses were trusted when "+actor+" reported them, and now give neither anti-spoofing nor the "+
-				"suspension page; an admin runs: palisade billing trust-addresses "+state.Actor)
+func lostTrust(v *fsm.View, state *syncstate.State) (warnings []string) {
+	for run := range syncstate.Runs(v) {
+		if run.ReplacedBy == state.Actor && run.TrustsAddresses && !state.TrustsAddresses {
+			warnings = append(warnings, "the addresses were trusted when "+run.Actor+" reported them, and now give neither anti-spoofing "+
+				"nor the suspension page; an admin runs: palisade billing trust-addresses "+state.Actor+", or with --off for "+run.Actor)
 		}
 	}
 	return warnings

@@ -63,7 +63,7 @@ func (r *reconcileRun) applyReport(changes *syncPlan) error {
 	if r.ownersWarning != "" {
 		r.plan.Warnings = append(r.plan.Warnings, r.ownersWarning)
 	}
-	r.plan.Warnings = append(r.plan.Warnings, lostTrust(v, state, r.replaced)...)
+	r.plan.Warnings = append(r.plan.Warnings, lostTrust(v, state)...)
 	if err := r.setOwners(v, state); err != nil {
 		return err
 	}

@@ -82,7 +82,6 @@ func (r *syncRun) attempt(apply func(*syncPlan) error) (*syncPlan, error) {
 // applyList fills an empty plan from the request's list, and commits it.
 func (r *syncRun) applyList(plan *syncPlan) error {
 	v, state := plan.view, plan.state
-	state.ReplacedBy = ""
 	refusal := plan.read(r.body, r.s.newSyncNames(v, r.in), r.s.Opts.Past)
 	if refusal == nil {
 		r.tryChanges(v, plan.elements)
@@ -98,6 +97,7 @@ func (r *syncRun) applyList(plan *syncPlan) error {
 		_ = r.record(state, nil, refusal.Detail) // the refusal matters more to the caller, and the next run records it again
 		return refusal
 	}
+	state.ReplacedBy = "" // its list decides about its blocks again
 	r.out.Titles, r.out.IgnoredColumns = plan.titles, plan.ignored
 	r.out.Problem, r.out.Kept = refusal, max(0, plan.kept-r.out.Blocked-r.out.Changed) // an earlier attempt may have done some
 	if err := r.commit(plan); err != nil {

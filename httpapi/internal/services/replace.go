@@ -41,7 +41,7 @@ func FindReplacement(fleet Fleet, report *Report) *Replacement {
 			continue
 		}
 		blocked := map[string]bool{}
-		for _, b := range other.OpenBlocks() {
+		for _, b := range append(other.OpenBlocks(), other.Inherited()...) {
 			blocked[b.Target.VM] = true
 		}
 		wanted := func(s *syncstate.Service) bool { return isReported(s) || s.VM != "" && blocked[s.VM] }
