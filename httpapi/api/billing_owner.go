@@ -59,7 +59,7 @@ func BlockEndedByTransfer(v *fsm.View, vm *fsm.VM, sameService bool) string {
 			}
 		}
 	}
-	if holdsBlockedAddress(v, vm) {
+	if !sameService && holdsBlockedAddress(v, vm) {
 		return "one of its addresses is blocked while its owner has it"
 	}
 	if why := endsRestriction(v, vm, sameService); why != "" {
