@@ -112,7 +112,7 @@ type BlockAddCmd struct {
 	For           span   `sets:"duration" xor:"end" placeholder:"DURATION" help:"End automatically this long after the start, for example 72h or 7d."`
 	Until         moment `sets:"ends_at" xor:"end" placeholder:"TIME" help:"End automatically at this time."`
 	ConfirmWithin span   `placeholder:"DURATION" help:"End automatically this long after the start, unless it is confirmed before."`
-	WhileHeld     *bool  `negatable:"" help:"For a customer's address: end automatically when it goes to another customer. On by default, except for the reason legal; --no-while-held turns it off."`
+	WhileHeld     *bool  `negatable:"" help:"For a customer's address: end automatically when it goes to another customer. On by default, except for the reason legal, and for addresses that only billing knows; --no-while-held turns it off."`
 	Force         bool   `help:"Allow a block that is wider than the settings allow, or that cuts off an administrator. Needs the role admin."`
 	Upstream      bool   `help:"Make routers outside of the fleet discard packets to TARGET, too, if an attack fills the uplink."`
 	Waiting
