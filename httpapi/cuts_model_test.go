@@ -84,6 +84,10 @@ func TestSlowWhatCutsAVMAgainstKernels(t *testing.T) {
 
 // step changes one thing and says what.
 func (c *cuts) step() string {
+	c.blocks = slices.DeleteFunc(c.blocks, func(id string) bool { // a block on an address ends when its VM is sold
+		b, _ := c.View().Block(id)
+		return b.State.Over()
+	})
 	g := c.guests[c.rnd.IntN(len(c.guests))]
 	node := fmt.Sprint("n", 2+c.rnd.IntN(2)) // never n1, whose agent answers the requests of the test
 	switch kind := c.rnd.IntN(10); {

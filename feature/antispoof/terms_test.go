@@ -49,7 +49,8 @@ func TestOnlyTrustedAddressesOfBillingStartTheCheck(t *testing.T) {
 		b := bind(p, &measure{VM: "a", Terms: termsOf(vm)})
 		node := &antiSpoofer{bound: map[string]binding{"a": b}, histories: map[string]*history{"a": {}}}
 		overview := node.overview(t.Context(), struct{}{})
-		if !b.allows(address.Addr()) || b.allows(address.Addr().Next()) == trusted || overview.Checked != 1 || (overview.OnlyMAC == 0) != trusted {
+		if !b.allows(address.Addr()) || b.allows(address.Addr().Next()) == trusted ||
+			overview.Checked != 1 || (overview.OnlyMAC == 0) != trusted {
 			t.Errorf("trusted %t: it allows %v, and the overview is %+v", trusted, b.prefixes, overview)
 		}
 	}
