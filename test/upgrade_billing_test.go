@@ -118,7 +118,9 @@ func installLastModule(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	for path, from := range billing.Bundles()["whmcs"] {
+	files := billing.Bundles()["whmcs"]
+	files["includes/palisade/PalisadeAddresses.php"] = "PalisadeAddresses.php" // only the last release has it
+	for path, from := range files {
 		text, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(source)), "billing", from))
 		if err := cmp.Or(err, os.WriteFile(filepath.Join(dir, path), text, 0o600)); err != nil {
 			t.Fatal(err)
