@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/netip"
 	"runtime"
+	"slices"
 	"testing"
 	"time"
 
@@ -35,8 +36,8 @@ func summed(packet []byte) []byte {
 	return packet
 }
 
-// TestSlowAPacketCostsTheSameBesideAThousandGuests alternately sends frames of an unblocked guest beside 1, 100 and 1,000 blocked ones. The
-// best of many parts counts, because other programs can only make a part slower.
+// TestSlowAPacketCostsTheSameBesideAThousandGuests alternately sends frames of an unblocked guest beside 1, 100 and 1,000 blocked ones.
+// Only figures of the same round are compared, because a shared core can be twice as fast for a moment. The median round counts.
 //
 //test:norace it would take too long with the race detector
 func TestSlowAPacketCostsTheSameBesideAThousandGuests(t *testing.T) {
@@ -59,23 +60,20 @@ func TestSlowAPacketCostsTheSameBesideAThousandGuests(t *testing.T) {
 		return best
 	}
 	beside := []int{1, 100, 1_000}
-	cost := map[int]time.Duration{}
+	var ratios []float64
 	have, index := 0, uint64(0)
 	for range 10 {
+		cost := map[int]time.Duration{}
 		for _, guests := range beside {
 			index++
 			apply(t, k, index, guestElements(have, guests), guestElements(guests, have))
-			have = guests
-			if measured := measure(); cost[guests] == 0 || measured < cost[guests] {
-				cost[guests] = measured
-			}
+			have, cost[guests] = guests, measure()
 		}
+		t.Logf("figure: a frame from guest to guest, by the number of blocked guests: %v", cost)
+		ratios = append(ratios, float64(cost[1_000])/float64(cost[1]))
 	}
-	for _, guests := range beside {
-		t.Logf("figure: a frame from guest to guest beside %d blocked guests: %v", guests, cost[guests])
-	}
-	if cost[1_000] > 2*cost[1] {
-		t.Errorf("a frame costs %v beside 1,000 blocked guests, %v beside one", cost[1_000], cost[1])
+	if slices.Sort(ratios); ratios[len(ratios)/2] > 2 {
+		t.Errorf("beside 1,000 blocked guests, a frame costs this many times as much as beside one: %.1f", ratios)
 	}
 }
 
