@@ -31,6 +31,8 @@ func TestAVMOfOpenNebulaKeepsItsID(t *testing.T) {
 	}
 	first, unmarked, other := oneVM(t, a, "one-5", oneMetadata(1)), oneVM(t, a, "one-5", ""), oneVM(t, b, "one-6", oneMetadata(2))
 	second := oneVM(t, b, "one-5", oneMetadata(1))
+	container := unmarked
+	container.Kind = "container"
 	for name, tt := range map[string]struct {
 		registry []fsm.Op
 		starts   inventory.VM
@@ -42,6 +44,7 @@ func TestAVMOfOpenNebulaKeepsItsID(t *testing.T) {
 		"it was registered twice":  {[]fsm.Op{seen(second, fsm.PhaseRunning), seen(first, fsm.PhaseRunning)}, first, b, true},
 		"it ran under 0.10.0":      {[]fsm.Op{seen(unmarked, fsm.PhaseRunning)}, first, a, true},
 		"it was off under 0.10.0":  {[]fsm.Op{seen(unmarked, fsm.PhaseRunning), seen(unmarked, fsm.PhaseRemoved)}, second, a, true},
+		"another kind was off":     {[]fsm.Op{seen(container, fsm.PhaseRunning), seen(container, fsm.PhaseRemoved)}, second, b, false},
 		"a namesake runs":          {[]fsm.Op{seen(unmarked, fsm.PhaseRunning)}, second, b, false},
 		"billing has declared it":  {[]fsm.Op{fsm.DeclareVM{ID: a, Owner: "ann"}}, first, a, true},
 		"another installation":     {[]fsm.Op{seen(first, fsm.PhaseRunning)}, oneVM(t, c, "one-5", oneMetadata(9)), c, false},
