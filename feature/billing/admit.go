@@ -42,8 +42,8 @@ func admit(ctx context.Context, f api.Fleet, in *admitInput) (*feature.Output[ad
 	if state.Limit.Stopped > 0 {
 		state.Limit.Admit(f.Now())
 	} else if state.Limit.Extra(f.Now()) == 0 {
-		return nil, api.Refuse(wire.CodeNotFound, "the hourly limit has stopped no run of %q; palisade billing syncs shows the problems",
-			in.Body.Actor)
+		return nil, api.Refuse(wire.CodeNotFound, "the hourly limit has stopped no run of %q. Root on a node is unix:0; "+
+			"palisade billing syncs lists all billing systems", in.Body.Actor)
 	}
 	_, err := f.Propose(ctx, in.WriteInput, state.Claim(), api.Fields{})
 	return &feature.Output[admission]{Body: admission{state.Limit.Admitted}}, err

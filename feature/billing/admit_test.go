@@ -81,7 +81,7 @@ func TestAWrongQueryAddsNoBlock(t *testing.T) {
 		d.send(`"blocked":2`, 0, 2, "")
 		d.send("after a real run", 1, customers, "&dry_run=true")
 		d.wantBlocked(2, false)
-		d.send("it would cut off 38 accounts, and the limit is 10 in an hour, of which 2 are used", 1, customers, "")
+		d.send("it would cut off 38 accounts, and the limit is 10 in an hour, with 2 blocked already", 1, customers, "")
 		d.wantBlocked(1, true) // the first customer has paid
 		d.send(`"refused":38`, 1, customers, "")
 		d.want(http.StatusOK, `"stopped":38`, http.MethodGet, syncsPath, apitest.Tokens()["root"], "")

@@ -46,7 +46,8 @@ func trustNames(ctx context.Context, f api.Fleet, in *trustedNamesInput) (*struc
 func systemToTrust(view *fsm.View, actor string) (*syncstate.State, error) {
 	state := syncstate.Read(view, actor, fsm.ReasonUnpaid)
 	if state.Revision == 0 && syncstate.ScopeOf(view, actor) == "" {
-		return nil, api.Refuse(wire.CodeNotFound, "%q is not a token or user, such as token:whmcs; palisade token ls lists the tokens", actor)
+		return nil, api.Refuse(wire.CodeNotFound, "%q is not a token or user, such as token:whmcs; palisade token ls lists the tokens. "+
+			"Root on a node is unix:0, once it has reported", actor)
 	}
 	return state, nil
 }

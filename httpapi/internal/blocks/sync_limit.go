@@ -61,7 +61,7 @@ func (r *syncRun) checkLimit(plan *syncPlan, targets []fsm.Target) *limitStop {
 	}
 	var earlier string
 	if use.Blocked > 0 {
-		earlier = fmt.Sprintf(", of which %d are used", use.Blocked)
+		earlier = fmt.Sprintf(", with %d blocked already", use.Blocked)
 	}
 	advice := "If they are all in debt, an admin runs: palisade billing admit " + shellescape.Quote(plan.caller.Actor)
 	if r.in.DryRun {
