@@ -19,7 +19,7 @@ type BlockedVMs struct {
 	VMs      map[string]*BlockedVM // by id; nil for a VM that is not blocked
 }
 
-// TakeBlockedVMs returns the VMs whose blocks may have changed since the last call.
+// TakeBlockedVMs returns the VMs whose blocks may have changed since the last call, so that the caller can save them for libvirt's hook.
 func (c *Compiler) TakeBlockedVMs() BlockedVMs {
 	taken := c.changedVMs
 	c.changedVMs = BlockedVMs{}
@@ -29,7 +29,7 @@ func (c *Compiler) TakeBlockedVMs() BlockedVMs {
 	return taken
 }
 
-// noteVM records that the blocks of a part's VM may have changed.
+// noteVM is called for each part that is compiled again. If the part is a VM, the next TakeBlockedVMs returns it.
 func (c *Compiler) noteVM(p part) {
 	if p.vm == "" || p.target.Prefix.IsValid() {
 		return

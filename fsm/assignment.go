@@ -42,8 +42,8 @@ func addressUses() []AddressUse { return []AddressUse{UseOnNIC, UseTranslated, U
 // Held reports whether the assignment makes the VM a holder of the address.
 func (a Assignment) Held() bool { return a.Use != UseAllowed }
 
-// StartsAntiSpoofing reports whether the assignment's source knows all addresses from which the VM sends. Those of the other sources pass
-// anti-spoofing, but never start or narrow it.
+// StartsAntiSpoofing reports whether this assignment makes anti-spoofing check the VM's IP addresses. Only a source that knows all of them
+// may do that. An address from another source is allowed, but a VM that has only such addresses is checked by its MAC address alone.
 func (a Assignment) StartsAntiSpoofing() bool {
 	return a.Use != UseTranslated && !IsPartialSource(a.Source)
 }

@@ -59,7 +59,8 @@ func (a *ahead) find(s *State) (elsewhere []*fsm.VM) {
 	return elsewhere
 }
 
-// outdatedBy reports whether a change of a VM can add it to State.Elsewhere, remove it, or change the cards of one that is there.
+// outdatedBy reports whether the rules for VMs on other nodes (State.Elsewhere) must be planned again after a VM has changed. That is so if
+// the VM begins or ceases to need such rules, or if its interfaces have changed.
 func (a *ahead) outdatedBy(view *fsm.View, changed *fsm.VM, enforces func(*fsm.Block) bool) bool {
 	if len(a.targets) == 0 {
 		return false

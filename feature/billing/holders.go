@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// contested is the holder of a prefix that overlaps with one of another VM.
+// contested replaces the VM's id in holders if several VMs claim the same or overlapping prefixes.
 const contested = ""
 
 // holders has the VM that claims each prefix.

@@ -74,7 +74,8 @@ func (b builder) chain(name string, templates ...string) {
 	b.table.Chains = append(b.table.Chains, c)
 }
 
-// limit matches packets up to a rate. It bounds their bytes too, because a packet that an interface has merged from many counts as one.
+// limit returns an nftables match for packets up to a rate. It also limits their bytes: with offloads (GSO), the kernel merges many packets
+// into a large one, which counts only once.
 func limit(rate uint64) string {
 	return "limit rate " + restrict.PacketLimit(rate) + " limit rate " + restrict.ByteLimit(enforce.BytesFor(rate))
 }

@@ -134,7 +134,7 @@ func (p *MistakeCheck) blockedBy(actor string) map[string]bool {
 	return p.accounts[actor]
 }
 
-// LimitUse says how new blocks relate to the hourly limit. All figures count accounts.
+// LimitUse compares the hourly limit with a caller's recent and new blocks. All figures count accounts.
 type LimitUse struct {
 	Blocked int // by the caller within the last hour
 	More    int // that the new blocks would cut off

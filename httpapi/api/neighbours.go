@@ -35,7 +35,7 @@ func (p *MistakeCheck) newlyCutOff(op fsm.Op) (names []string, by *fsm.Block) {
 	return names, by
 }
 
-// neighboursCutOff returns the blocks on a VM or its account that also reach other VMs through its addresses, by the ids of those VMs.
+// neighboursCutOff finds the other VMs that a blocked VM's addresses cut off too. It maps their ids to the blocks that do so.
 func neighboursCutOff(v *fsm.View, id string) map[string][]*fsm.Block {
 	vm, known := v.VM(id)
 	if !known {

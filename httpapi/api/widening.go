@@ -31,8 +31,8 @@ func canWiden(op fsm.Op) bool {
 	return false
 }
 
-// wideningRefusal returns the refusal of an op that can widen a block, with all reasons that force would override. It returns nil if
-// there is none.
+// wideningRefusal refuses an op after which an existing block would cut off an administrator or another VM, and otherwise returns nil. The
+// message names both reasons, because force overrides both.
 func (p *MistakeCheck) wideningRefusal(op fsm.Op, force bool) *fsm.Error {
 	neighbours := p.cutsNeighbours(op, force)
 	if force {

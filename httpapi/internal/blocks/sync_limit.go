@@ -14,9 +14,9 @@ import (
 // stoppedByLimit is the problem of each line whose block the hourly limit has stopped.
 const stoppedByLimit = "not blocked, because the hourly limit has stopped all new blocks"
 
-// limitStop describes a run that would exceed the hourly limit.
+// limitStop is the refusal of all new blocks of a sync or report, because together they would exceed the hourly limit.
 type limitStop struct {
-	accounts int
+	accounts int // that the blocks would have cut off
 	// first is the problem of the first line whose block is stopped, and says what to do. others is that of the other lines.
 	first, others *wire.Problem
 }
@@ -75,8 +75,8 @@ func (r *syncRun) checkLimit(plan *syncPlan, targets []fsm.Target) *limitStop {
 	}
 }
 
-// recordLimit stores how a run that was committed stands with the hourly limit. complete is true if the run had all debtors: only then does
-// it show that an earlier stop is over.
+// recordLimit stores that the hourly limit has stopped this run, or that the run has used an admin's admission. A run within the limit
+// clears an earlier stop if complete is true, which means that it listed all debtors.
 func (r *syncRun) recordLimit(plan *syncPlan, complete bool) error {
 	before := plan.state.Limit
 	after := before

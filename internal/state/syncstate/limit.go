@@ -5,7 +5,7 @@ import "time"
 // admissionTime is how long an admission waits for the next run. Some billing systems report only once a day.
 const admissionTime = 48 * time.Hour
 
-// Limit is how a sync for the reason unpaid stands with the hourly limit.
+// Limit records whether the hourly limit has stopped a sync for the reason unpaid, and what an admin has admitted since.
 type Limit struct {
 	// Stopped is the number of accounts that a run would have blocked, had the limit not stopped it. An admission resets it.
 	Stopped int `json:"stopped,omitempty"`
