@@ -147,7 +147,7 @@ fuzz() { nice test/fuzz.sh 2000x; }
 workflow() { unoptimized go run github.com/rhysd/actionlint/cmd/actionlint@v1.7.12; }
 vuln() { test/vuln.sh; }
 promises() { nice test/promises.sh; }
-package() { tagged slow $debian; }
+package() { previous && tagged slow $debian; }
 slow_platforms() { tagged slow $platforms -p 1; }
 platforms() { isolated -p 1 $platforms; }
 # go test starts parallel tests only when all others have ended. So the slow ones have a stage of their own.
@@ -168,7 +168,7 @@ slow_browser() { # two tests at a time. Each half has its own fleet, and always 
 	wait $other && return $code
 }
 
-long_fleet() { tagged long ./test $by_pool; }
+long_fleet() { previous && tagged long ./test $by_pool; }
 long_others() { # the other stages of this tier run all slow tests of their packages
 	node_modules && tagged long "$(go list ./... | grep -vxF "$(go list ./test $qemu $debian $platforms)")" -p 1
 }
