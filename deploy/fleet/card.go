@@ -83,7 +83,7 @@ func removeTap(ctx context.Context, g Guest, n Node) error {
 }
 
 // armed waits until a node is ready for a guest that was announced to it, as libvirt's hook does. If no agent runs on the node, armed
-// returns at once, because the hook would let the guest in.
+// returns at once, like a hypervisor without the hook, or with hook_strict = false.
 func (f *Fleet) armed(ctx context.Context, g Guest, to Node) error {
 	return Until(ctx, armLimit, 5*time.Millisecond, func() error {
 		if !to.Agent.Alive() {

@@ -67,11 +67,10 @@ func libvirtFiles(n Node, o Options) ([]string, error) {
 	}
 	// This hook does the same as that of the Debian package, but calls this node's agent.
 	hook := fmt.Sprintf("#!/bin/sh\nexec %s hook libvirt --config %s \"$@\"\n", o.Binary, n.configFile())
-	hooks := filepath.Join(etc, "hooks", "qemu.d")
-	if err := os.MkdirAll(hooks, 0o755); err != nil {
+	if err := os.MkdirAll(filepath.Dir(n.hookFile()), 0o755); err != nil {
 		return nil, err
 	}
-	if err := os.WriteFile(filepath.Join(hooks, "palisade"), []byte(hook), 0o755); err != nil {
+	if err := os.WriteFile(n.hookFile(), []byte(hook), 0o755); err != nil {
 		return nil, err
 	}
 	lines := []string{"mkdir -p /run/libvirt", "mount --bind " + etc + " /etc/libvirt", "mount --bind " +
@@ -84,6 +83,24 @@ func libvirtFiles(n Node, o Options) ([]string, error) {
 		lines = append(lines, fmt.Sprintf("mkdir -p /var/%s/libvirt", d), fmt.Sprintf("mount --bind %s /var/%s/libvirt", own, d))
 	}
 	return lines, nil
+}
+
+func (n Node) hookFile() string {
+	return filepath.Join(n.Dir, "etc-libvirt", "hooks", "qemu.d", "palisade")
+}
+
+// EnableHooks sets whether libvirt calls Palisade's hook on the nodes. With the hook, a node whose agent is down refuses migrations.
+func (f *Fleet) EnableHooks(enabled bool) error {
+	mode := fs.FileMode(0o644) // libvirt skips a hook that is not executable
+	if enabled {
+		mode = 0o755
+	}
+	for _, n := range f.Nodes() {
+		if err := os.Chmod(n.hookFile(), mode); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // startQEMU starts a libvirtd on every node, and the guests.

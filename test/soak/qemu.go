@@ -65,9 +65,13 @@ func liveStorm(ctx context.Context, r *rig.Rig, o Options) (res Result, hush fun
 	return res, hush, err
 }
 
-// unguarded makes the moves without agents and their rules, and then starts the agents again.
+// unguarded makes the moves without agents, their rules and libvirt's hook, and then starts the agents again.
 func (l *storm) unguarded(ctx context.Context, moves []move) (without loss, err error) {
 	l.say("the moves without Palisade")
+	if err := l.rig.EnableHooks(false); err != nil {
+		return without, err
+	}
+	defer func() { err = errors.Join(err, l.rig.EnableHooks(true)) }()
 	for _, n := range l.hosts {
 		if err := l.rig.KillAgent(ctx, n.where, syscall.SIGKILL); err != nil {
 			return without, err
