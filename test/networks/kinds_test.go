@@ -96,7 +96,8 @@ func loseOnDemandBridge(t *testing.T, v *vm) {
 	home := v.site.ns("node-1")
 	ip(t, home, "link del eth0.102", "link del br0v102")
 	v.reaches(t, outside, true)
-	in(t, v.ns, "ping", "-c", "1", "-w", "60", "-s", "1372", "-M", "do", outside) // larger than the MTU of the bridge itself
+	// 1,390 bytes are more than the MTU of the bridge itself, and the most that fits into an encrypted tunnel.
+	in(t, v.ns, "ping", "-c", "1", "-w", "60", "-s", "1362", "-M", "do", outside)
 	if addresses := in(t, home, "ip", "-oneline", "addr", "show", "br0v102"); addresses != "" {
 		t.Errorf("the node is a host in the VM's VLAN: %s", addresses)
 	}
