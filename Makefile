@@ -93,7 +93,7 @@ mutate: go ## list sampled conditions, changed since BASE or in PACKAGES, in whi
 
 release-check: test-long ## test-long, and what only a release needs: all platforms, fuzzing, stress, arm64, equal bytes of two builds, go install from git, an upgrade to the next format
 	@test/run.sh release
-	@BASE=$$(cat test/previous) FOR=10m test/stress.sh
+	@BASE=$$(cat test/previous) FOR=10m $(MAKE) --no-print-directory stress
 
 platforms: deps build ## one conformance suite on Incus, OpenStack, OVN, libvirt and every other inventory driver
 	@test/run.sh platforms
