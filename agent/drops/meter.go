@@ -299,8 +299,8 @@ func (d *Meter) count(b *fsm.Block, elements iter.Seq[enforce.Element], read Cou
 	return grown
 }
 
-// beginsAtZero reports whether a block without an entry in Meter.last has its next reading counted from zero. The parameter before holds
-// the previous counters. Blocks on lists are excluded, because track reads the final counter of such a block only if it has an entry.
+// beginsAtZero reports whether a block can do without an entry in Meter.last, because its drops are counted from zero anyway.
+// A block on a list always needs an entry: without one, track would not read its final counter.
 func (d *Meter) beginsAtZero(b *fsm.Block, before Counters) bool {
 	return len(before) == 0 && !d.old(b) && b.Target.List == ""
 }

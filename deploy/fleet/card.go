@@ -82,8 +82,8 @@ func removeTap(ctx context.Context, g Guest, n Node) error {
 	return ip(ctx, n.Netns, "link del "+g.Tap)
 }
 
-// armed waits until a node is ready for a guest that was announced to it, as libvirt's hook does. If no agent runs on the node, armed
-// returns at once, like a hypervisor without the hook, or with hook_strict = false.
+// armed waits until a node is ready for a guest that was announced to it, as libvirt's hook does. If the node's agent is down, armed
+// does not wait, and the migration goes ahead. The real hook allows that only with hook_strict = false.
 func (f *Fleet) armed(ctx context.Context, g Guest, to Node) error {
 	return Until(ctx, armLimit, 5*time.Millisecond, func() error {
 		if !to.Agent.Alive() {

@@ -32,7 +32,7 @@ func CloudKernel() string { return cloudkernel.Installed.Image() }
 
 // libvirtFiles writes the files of a node's own libvirt. It returns the commands to run in the node's mount namespace.
 func libvirtFiles(n Node, o Options) ([]string, error) {
-	etc := filepath.Join(n.Dir, "etc-libvirt")
+	etc := n.libvirtConfigDir()
 	if err := os.CopyFS(etc, os.DirFS("/etc/libvirt")); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, fmt.Errorf("copy /etc/libvirt: %w", err)
 	}
@@ -85,11 +85,15 @@ func libvirtFiles(n Node, o Options) ([]string, error) {
 	return lines, nil
 }
 
+// libvirtConfigDir returns the directory that the node sees as /etc/libvirt.
+func (n Node) libvirtConfigDir() string { return filepath.Join(n.Dir, "etc-libvirt") }
+
 func (n Node) hookFile() string {
-	return filepath.Join(n.Dir, "etc-libvirt", "hooks", "qemu.d", "palisade")
+	return filepath.Join(n.libvirtConfigDir(), "hooks", "qemu.d", "palisade")
 }
 
-// EnableHooks sets whether libvirt calls Palisade's hook on the nodes. With the hook, a node whose agent is down refuses migrations.
+// EnableHooks enables or disables Palisade's libvirt hook on all nodes. Disable it to migrate a guest to a node whose agent is down,
+// which the hook would refuse.
 func (f *Fleet) EnableHooks(enabled bool) error {
 	mode := fs.FileMode(0o644) // libvirt skips a hook that is not executable
 	if enabled {

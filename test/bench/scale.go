@@ -60,8 +60,8 @@ func (b *bench) scale(ctx context.Context) error {
 	return b.restarts(ctx)
 }
 
-// renameUntilSnapshot renames VMs until a node begins its next snapshot. Renaming adds log entries, but no VMs or blocks. Without it, a
-// restart would replay a random number of entries, up to 16,384, and the times of two runs could not be compared.
+// renameUntilSnapshot renames VMs until the node starts a Raft snapshot. This makes restart times comparable between runs: a restart
+// replays the log since the last snapshot, which otherwise has anywhere from 0 to 16,384 entries. A rename grows the log but not the state.
 func (b *bench) renameUntilSnapshot(ctx context.Context, node fleet.Node) error {
 	b.say("renaming VMs until %s takes a snapshot", node.Name)
 	snapshots := filepath.Join(node.Dir, "data", "raft", "snapshots")

@@ -55,7 +55,7 @@ func liveStorm(ctx context.Context, r *rig.Rig, o Options) (res Result, hush fun
 		return res, nil, err
 	}
 	moves := plan(o.Seed, o.Times, len(l.hosts), l.guests)
-	without, err := l.unguarded(ctx, moves)
+	without, err := l.measureBaseline(ctx, moves)
 	if err != nil {
 		return res, hush, err
 	}
@@ -65,8 +65,9 @@ func liveStorm(ctx context.Context, r *rig.Rig, o Options) (res Result, hush fun
 	return res, hush, err
 }
 
-// unguarded makes the moves without agents, their rules and libvirt's hook, and then starts the agents again.
-func (l *storm) unguarded(ctx context.Context, moves []move) (without loss, err error) {
+// measureBaseline measures the packet loss of the migrations without Palisade. It kills the agents, flushes their rules and disables
+// the libvirt hook. Afterwards it restarts the agents and enables the hook again.
+func (l *storm) measureBaseline(ctx context.Context, moves []move) (without loss, err error) {
 	l.say("the moves without Palisade")
 	if err := l.rig.EnableHooks(false); err != nil {
 		return without, err
