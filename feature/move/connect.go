@@ -138,7 +138,7 @@ func (m *mover) testFrames(ctx context.Context, l *state.StoredLink) error {
 		} else if err == nil {
 			err = nothingArrivesHere(l)
 		}
-		if last == nil || ctx.Err() == nil { // prefer an earlier error to one that the timeout caused
+		if last == nil || !m.outOfTime(ctx) { // prefer an earlier error to one that the timeout caused
 			last = err
 		}
 		if l.Encrypted.Any() {

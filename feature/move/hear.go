@@ -30,6 +30,13 @@ func ask[Q, A any](ctx context.Context, m *mover, node string, of fsm.Question[Q
 	return a, nil
 }
 
+// outOfTime reports whether ctx has ended or is about to. A node that is asked gets less time than the caller has, so a question can fail
+// for lack of time while ctx.Err is still nil.
+func (m *mover) outOfTime(ctx context.Context) bool {
+	deadline, limited := ctx.Deadline()
+	return ctx.Err() != nil || limited && time.Until(deadline) < protocol.HearTime+m.node.Distance.RoundTrip()
+}
+
 // rounds is the number of attempts to receive a test frame. If all of them fail, the frame counts as lost.
 const rounds = 3
 

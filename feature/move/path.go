@@ -97,7 +97,7 @@ func (m *mover) testPath(ctx context.Context, l *state.StoredLink, silent bool) 
 		return ""
 	case err == nil:
 		return lost.Error()
-	case ctx.Err() != nil:
+	case m.outOfTime(ctx):
 		return m.brokenPath(l.Home)
 	}
 	return ""
