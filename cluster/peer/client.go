@@ -167,14 +167,24 @@ func budget(left, roundTrip time.Duration) time.Duration {
 	return max(left-min(left/10, 100*time.Millisecond)-min(left/4, roundTrip), time.Millisecond)
 }
 
+// remoteError is an error of a peer, in the peer's words. The text of the outcome is not added: a peer that could not read a call has done
+// nothing, like one without a quorum, but the fleet may well have a leader.
+type remoteError struct {
+	text    string
+	outcome error
+}
+
+func (e *remoteError) Error() string { return e.text }
+func (e *remoteError) Unwrap() error { return e.outcome }
+
 func errorOf(status int, text string) error {
 	switch status {
 	case http.StatusUpgradeRequired: // the peer did nothing
 		return fmt.Errorf("%w: %s", ErrNotSent, text)
 	case http.StatusServiceUnavailable:
-		return fmt.Errorf("%s: %w", text, fsm.ErrUnavailable)
+		return &remoteError{text, fsm.ErrUnavailable}
 	case http.StatusGatewayTimeout:
-		return fmt.Errorf("%s: %w", text, fsm.ErrUnknown)
+		return &remoteError{text, fsm.ErrUnknown}
 	}
 	return fmt.Errorf("%s: %s", http.StatusText(status), text)
 }

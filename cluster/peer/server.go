@@ -162,7 +162,7 @@ func (p *Port) answer(serve Handler, in *bodies, check bool) http.Handler {
 		defer release()
 		body, err := readBody(ctx, w, r)
 		if err != nil {
-			http.Error(w, "body: "+err.Error(), statusOfBody(err))
+			http.Error(w, "read the call: "+err.Error(), statusOfBody(err))
 			return
 		}
 		resp, err := serve(ctx, from, body)

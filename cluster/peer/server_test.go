@@ -64,6 +64,19 @@ func TestOutcomesStayWhatTheyAreBetweenPeers(t *testing.T) {
 	}
 }
 
+// A peer that had no time to read a call must not be reported as a fleet without a quorum.
+func TestAPeersErrorKeepsItsText(t *testing.T) {
+	for text, status := range map[string]int{
+		"read the call: i/o timeout": statusOfBody(os.ErrDeadlineExceeded),
+		fsm.ErrUnavailable.Error():   statusOf(fsm.ErrUnavailable),
+		fsm.ErrUnknown.Error():       statusOf(fsm.ErrUnknown),
+	} {
+		if got := errorOf(status, text).Error(); got != text {
+			t.Errorf("%q comes back as %q", text, got)
+		}
+	}
+}
+
 func TestOnlyALargeBodyIsTooLarge(t *testing.T) {
 	for err, want := range map[error]int{
 		&http.MaxBytesError{Limit: 1}: http.StatusRequestEntityTooLarge,
