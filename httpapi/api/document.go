@@ -2,14 +2,12 @@ package api
 
 import (
 	"context"
-	"encoding/json"
 	"maps"
 	"net/http"
 	"reflect"
 	"slices"
 	"strconv"
 	"strings"
-	"sync"
 
 	"github.com/danielgtaylor/huma/v2"
 	"github.com/danielgtaylor/huma/v2/adapters/humachi"
@@ -76,9 +74,8 @@ func (rt Route) scopeText() string {
 	return scopesThat(rt.admits)
 }
 
-// document finishes the OpenAPI document. The returned function encodes it in its first call, because the agent has more urgent work at its
-// start.
-func document(o *huma.OpenAPI) func() ([]byte, error) {
+// finishDocument adds what no single route knows to the OpenAPI document.
+func finishDocument(o *huma.OpenAPI) {
 	o.Info.Description = "The HTTP API of a Palisade node. Every node answers for the whole fleet. " +
 		"Errors are RFC 9457 problems with a stable code."
 	o.Components.SecuritySchemes = map[string]*huma.SecurityScheme{"token": {
@@ -113,10 +110,6 @@ func document(o *huma.OpenAPI) func() ([]byte, error) {
 	for _, name := range slices.Sorted(maps.Keys(tags)) {
 		o.Tags = append(o.Tags, &huma.Tag{Name: name})
 	}
-	return sync.OnceValues(func() ([]byte, error) {
-		b, err := json.MarshalIndent(o, "", "  ")
-		return append(b, '\n'), err
-	})
 }
 
 // tagOf returns the tag by which generators group a route: the first part of its path after the version.

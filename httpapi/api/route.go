@@ -99,7 +99,7 @@ func LongAnswer(rt *Route) { rt.stream = true }
 func EmptyParameters(rt *Route) { rt.mayLack = true }
 
 // Documented lets a route complete its operation before that is registered. Servers share their operations (see catalog), so complete
-// runs only for the first server, and must change nothing but its arguments.
+// does not run once for each server, and must change nothing but its arguments.
 func Documented(complete func(huma.Registry, *huma.Operation)) RouteOption {
 	return func(rt *Route) { rt.document = append(rt.document, complete) }
 }

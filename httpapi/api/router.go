@@ -129,7 +129,8 @@ func (s *Shared) Mount(routes []Route) error {
 		all = append(all, routes...)
 	}
 	catalog := catalogOf(all, &s.Opts)
-	s.Times, s.openapi = catalog.times, catalog.openapi
+	s.Times = catalog.times
+	s.openapi = func() ([]byte, error) { return catalog.document(all, &s.Opts) }
 	for i, rt := range all {
 		router.mount(rt, catalog.operations[i])
 	}
