@@ -101,6 +101,9 @@ func TestTheDemoWithoutRoot(t *testing.T) {
 	if out, err := u.try("demo stop node-2"); err == nil || !strings.Contains(out, "does not run") {
 		t.Errorf("a second stop: %v\n%s", err, out)
 	}
+	if out, err := u.try("demo migrate guest6 node-2"); err == nil || !strings.Contains(out, "may have missed a block") {
+		t.Errorf("a migration to a node whose agent is down: %v\n%s", err, out)
+	}
 	u.run("demo start node-2")
 	u.run("unblock guest1 --reason abuse --wait")
 	wait.Succeeds(t, "the VM answers again", func() error { _, err := u.try(ping + "2"); return err })

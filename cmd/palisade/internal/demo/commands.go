@@ -76,6 +76,14 @@ func (c *demoMigrateCmd) Run(ctx context.Context, t console.Terminal) error {
 	if err != nil {
 		return err
 	}
+	to, err := f.Node(c.Node)
+	if err != nil {
+		return err
+	}
+	if !to.Agent.Alive() { // light guests have no hook that would refuse
+		return fmt.Errorf("the agent of %s does not run and may have missed a block, so no VM may migrate there; start it with: "+
+			"palisade demo start %[1]s", c.Node)
+	}
 	m, err := f.Migrate(ctx, c.VM, c.Node)
 	return cli.Show(t, m, err, func(m *fleet.Migration) error {
 		cli.Printf(t, "%s moved from %s to %s in %v\n", m.VM, m.From, m.To, m.Gone.Sub(m.Incoming).Round(time.Millisecond))
