@@ -84,3 +84,31 @@ func TestAFailureAtTheDeadlineDoesNotEndAnOutage(t *testing.T) {
 		}
 	}
 }
+
+func TestTimeRunsOutEarlierAtADistance(t *testing.T) {
+	t.Parallel()
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	for name, c := range map[string]struct {
+		left      time.Duration // 0 for no deadline
+		roundTrip time.Duration
+		want      bool
+	}{
+		"no deadline":             {0, 0, false},
+		"a minute":                {time.Minute, 0, false},
+		"a millisecond":           {time.Millisecond, 0, true},
+		"a minute, at a distance": {time.Minute, time.Minute, true},
+	} {
+		m := &mover{node: feature.Node{Distance: func() time.Duration { return c.roundTrip }}}
+		ctx := t.Context()
+		if c.left > 0 {
+			ctx = &withTimeLeft{ctx, c.left}
+		}
+		if got := m.outOfTime(ctx); got != c.want {
+			t.Errorf("%s: out of time: %v, want %v", name, got, c.want)
+		}
+		if !m.outOfTime(ended) {
+			t.Errorf("%s: a context that has ended has time left", name)
+		}
+	}
+}
