@@ -62,7 +62,7 @@ type Cluster struct {
 	running    atomic.Pointer[running]
 	hint       atomic.Pointer[string] // the leader that another member has named
 	aside      atomic.Pointer[[]fsm.SetAside]
-	recalled   atomic.Pointer[time.Time] // when the state that was found on the disk at the start was last current; nil if not known
+	recalled   atomic.Pointer[time.Time] // when the state was last current before this node's present role began; nil if not known
 	tail       atomic.Pointer[tail]
 	contacts   *peer.Contacts // nil in tests without a network
 	relocation relocation

@@ -142,5 +142,5 @@ func (c *Cluster) noteRecency(logs raft.LogStore, index uint64) {
 	if at.After(c.started) { // the clocks differ
 		at = c.started
 	}
-	c.recalled.Store(&at)
+	c.recall(at)
 }

@@ -119,6 +119,7 @@ func (c *Cluster) endRaft(r *running, cut func()) {
 	if !r.inflight.closeWithin(drainTime) {
 		c.log.Warn("proposals are still under way at the end")
 	}
+	c.recall(c.standing().LastContact)
 	c.running.Store(nil)
 	// Closing the connections first makes raft's calls to peers end at once.
 	cut()

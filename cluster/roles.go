@@ -67,6 +67,7 @@ func (c *Cluster) runNonVoter(ctx context.Context, d *logstore.Store, failed cha
 		c.stop()
 		c.env.stop(!errors.Is(context.Cause(ctx), errAbrupt))
 	}
+	c.recall(c.standing().LastContact)
 	c.nonVoter.Store(nil)
 	return err
 }

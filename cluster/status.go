@@ -27,7 +27,14 @@ func (c *Cluster) Status() fsm.Status {
 	return s
 }
 
-// standing is like Status, but its LastContact ignores contact with a leader before this process started.
+// recall keeps a time at which the state was current, unless it has a later one. Status reports it until a leader is heard again.
+func (c *Cluster) recall(at time.Time) {
+	if known := c.recalled.Load(); known == nil || at.After(*known) {
+		c.recalled.Store(&at)
+	}
+}
+
+// standing is like Status, but its LastContact ignores contact with a leader before this node became a voter or a non-voter.
 func (c *Cluster) standing() fsm.Status {
 	s := fsm.Status{Node: c.id, Applied: c.store.View().Index()}
 	if aside := c.aside.Load(); aside != nil {
@@ -43,30 +50,31 @@ func (c *Cluster) standing() fsm.Status {
 	s.Leader = c.leader()
 	s.Term = r.raft.CurrentTerm()
 	s.CommitIndex = r.raft.CommitIndex()
+	s.LastContact = r.transport.LastContact()
+	if led := r.leadership.lastLed(); led.After(s.LastContact) {
+		s.LastContact = led
+	}
 	if r.raft.State() == raft.Leader {
 		// A leader has a quorum, because raft steps down when the lease of the leader ends.
 		s.Quorum = r.leadership.current() != nil
 		s.CaughtUp = s.Quorum && c.store.Halted() == nil
-		if s.Quorum {
-			s.LastContact = time.Now()
-		}
 		return s
 	}
 	if commit, proven := r.transport.Commits.Committed(); proven {
 		s.CommitIndex = max(s.CommitIndex, commit) // raft's own index ends with this node's log
-	}
-	s.LastContact = r.transport.LastContact()
-	if r.leadership.endedAt().After(s.LastContact) {
-		s.LastContact = r.leadership.endedAt()
 	}
 	s.Quorum = s.Leader != "" && time.Since(s.LastContact) < c.timing.Heartbeat
 	s.CaughtUp = c.store.Halted() == nil && r.caughtUp(c.applier)
 	return s
 }
 
-func (t *leadership) endedAt() time.Time {
+// lastLed returns when this node last accepted writes: now if it still does, zero if it never did.
+func (t *leadership) lastLed() time.Time {
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if t.now != nil {
+		return time.Now()
+	}
 	return t.ended
 }
 
@@ -135,10 +143,7 @@ func (c *Cluster) leaderSeen() time.Time {
 	if r == nil {
 		return seen
 	}
-	if r.leadership.current() != nil {
-		return time.Now()
-	}
-	for _, t := range []time.Time{r.transport.LastContact(), r.leadership.endedAt(), r.began} {
+	for _, t := range []time.Time{r.transport.LastContact(), r.leadership.lastLed(), r.began} {
 		if t.After(seen) {
 			seen = t
 		}
