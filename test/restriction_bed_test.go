@@ -25,8 +25,6 @@ type restrictionBed struct {
 	pairs cards.Pairs
 	hosts map[string]*cards.Node
 	node  string // on which the guests run
-	// oldSources is set if the fleet began with a format in which the step "sources" makes no block.
-	oldSources bool
 }
 
 func newRestrictionBed(t *testing.T, o fleet.Options) *restrictionBed {

@@ -35,9 +35,6 @@ func (b *restrictionBed) row(t *testing.T, p cards.Pair) restrictionRow {
 	if !known {
 		t.Fatalf("the restriction %s has no row", p.Name)
 	}
-	if p.Name == cards.Attackers && b.oldSources {
-		row.confirmed = nil
-	}
 	return row
 }
 

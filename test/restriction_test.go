@@ -74,7 +74,6 @@ func TestEveryRestrictionSurvivesAnUpgradeAndBack(t *testing.T) {
 	}
 	old := lastRelease(t)
 	b := newRestrictionBed(t, fleet.Options{Nodes: 1, Binary: old})
-	b.oldSources = true
 	b.impose(t)
 	eventuallyMeasures(t, "with the last release", b.pairs.Restricted)
 	for _, binary := range []string{built.Palisade, old, built.Palisade} {

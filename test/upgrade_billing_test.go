@@ -118,10 +118,8 @@ func installLastModule(t *testing.T, dir string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	files := billing.Bundles()["whmcs"]
-	files["includes/palisade/PalisadeAddresses.php"] = "PalisadeAddresses.php" // only the last release has it
-	for path, from := range files {
-		text, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(source)), "billing", from))
+	for path, from := range billing.Bundles()["whmcs"] {
+		text, err := os.ReadFile(filepath.Join(strings.TrimSpace(string(source)), "deploy", "billing", from))
 		if err := cmp.Or(err, os.WriteFile(filepath.Join(dir, path), text, 0o600)); err != nil {
 			t.Fatal(err)
 		}
