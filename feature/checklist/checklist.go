@@ -60,7 +60,7 @@ func advice(view *fsm.View) []overview.SetupAdvice {
 	switch {
 	case schedule.Off:
 		add("no_backups", "Backups are turned off", "palisade backup schedule --on")
-	case len(schedule.Recipients) == 0:
+	case len(schedule.Recipients) == 0: // the fleet can't see whether the files are copied
 		add("no_backup_copy", "Backups are lost with their voters: add a key of your own, and copy them elsewhere",
 			"palisade backup schedule --help")
 	}

@@ -68,7 +68,7 @@ func (c *checker) add(check string, result Result, format string, args ...any) {
 }
 
 // Check tests whether this machine can work as a node, and changes nothing. While it runs, it listens on those ports of the node that are
-// free.
+// free. It does not test UDP towards the members.
 func Check(ctx context.Context, o Options) []Finding {
 	c := &checker{Options: o}
 	if c.addresses(ctx) && o.Token != "" {
