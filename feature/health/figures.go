@@ -41,7 +41,7 @@ type Core struct {
 	Curve   []*float32 `json:"curve" nullable:"false" doc:"Busy in each of the last steps, like the curve of all cores"`
 }
 
-// Memory is in bytes.
+// Memory is in bytes. The cache of ZFS counts as used.
 type Memory struct {
 	Total     uint64 `json:"total"`
 	Available uint64 `json:"available" doc:"Bytes that programs can get without swapping"`
@@ -51,6 +51,7 @@ type Memory struct {
 }
 
 // Pressure says for which share of the time tasks waited for something. A resource about which the kernel says nothing is missing.
+// Some kernels need psi=1 on their command line to report it.
 type Pressure struct {
 	CPU    *Stall `json:"cpu,omitempty"`
 	Memory *Stall `json:"memory,omitempty"`
