@@ -1,5 +1,5 @@
 # Installs Palisade on the hosts of the group palisade, makes them one fleet, upgrades them, and applies the fleet's configuration.
-# See docs/getting-started/install.md.
+# It skips unreachable hosts, reports them as failed, and forms no new fleet while there are any. See docs/getting-started/install.md.
 #
 #   ansible-playbook -i INVENTORY palisade.yml -e palisade_package=/path/to/palisade_1.2.3_amd64.deb
 - name: Palisade

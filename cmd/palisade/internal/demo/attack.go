@@ -43,6 +43,7 @@ func (a Attack) Run(ctx context.Context) error {
 		return err
 	}
 	defer attacker.Close()
+	// The lowered threshold stays after the attack.
 	if _, err := a.Fleet.Palisade(ctx, "incident", "thresholds", "--vm", a.Victim.VM, fmt.Sprint("flood_in=", floodThreshold)); err != nil {
 		return err
 	}

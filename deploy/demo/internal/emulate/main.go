@@ -3,6 +3,9 @@
 //
 // The VM has no NIC. Its only link is a virtual serial port, over which SSH carries commands and connections. Only this machine opens
 // channels on it, so the VM can reach nothing.
+//
+// On a busy machine, the agents in the VM miss their time limits, and "palisade demo attack" may be too slow to be detected. To read an
+// agent's log, run: palisade demo exec node-1 -- cat /var/tmp/palisade-demo/node-1/agent.log
 package main
 
 import (
