@@ -86,7 +86,7 @@ func TestAnOldMemberHoldsTheLogUntilItIsRetired(t *testing.T) {
 			n := f.follower()
 			policy := fsm.PutObject{Kind: "policy", ID: "p", Data: "{}"}
 			res, err := n.c.Propose(within(t, wait.Patience), fsm.Command{Actor: "test", Op: policy})
-			if err != nil || res.Err == nil || !strings.Contains(res.Err.Detail, "before 0.10.0: n4") {
+			if err != nil || res.Err == nil || !strings.Contains(res.Err.Detail, "before "+fsm.FloorRelease+": n4") {
 				t.Errorf("an object in format %d: %v, %v", format, err, res.Err)
 			}
 			n.propose(fsm.Command{Actor: "test", Op: fsm.PutNode{Node: fsm.Node{ID: n.id, Format: fsm.Format,

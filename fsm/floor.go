@@ -9,10 +9,10 @@ import (
 //
 // A fleet with an older format is upgraded ("raised") to Floor before the first write; see cluster/floor.go. That has to wait while any
 // member runs a build that can't read Floor. Until then, the fleet accepts only the ops that admitsBelowFloor lists.
-const Floor = 17
+const Floor = 18
 
 // FloorRelease is the first release that reads Floor.
-const FloorRelease = "0.10.0"
+const FloorRelease = "0.11.0"
 
 // BelowFloor returns the members whose builds do not read Floor.
 func (v *View) BelowFloor() []*Node { return v.behind(Floor) }

@@ -33,14 +33,17 @@ func TestOldMembersAreNoDeadEnd(t *testing.T) {
 			}
 		}
 		for _, op := range []Op{
-			FinishUpgrade{Format: Floor}, AddBlock{Terms: Terms{NewOnly: true}}, PutObject{Kind: "policy"},
+			FinishUpgrade{Format: Floor}, PutObject{Kind: "policy"},
 			Batch{Ops: []Op{AddBlock{}, PutObject{Kind: "policy"}}},
 		} {
 			refused := v.Readable(op)
-			if refused == nil || refused.Code != CodeUpgrade || !strings.Contains(refused.Detail, "before 0.10.0: old (reads") {
+			if refused == nil || refused.Code != CodeUpgrade || !strings.Contains(refused.Detail, "before "+FloorRelease+": old (reads") {
 				t.Errorf("format %d refuses %+v with %v", format, op, refused)
 			}
 		}
+	}
+	if refused := heldAt(t, 16).Readable(AddBlock{Terms: Terms{NewOnly: true}}); refused == nil {
+		t.Error("a block that the old member can't read is accepted")
 	}
 	for _, kind := range []string{ObjectPassive, ObjectDownload, ObjectRequest, ObjectRoutineRequest} {
 		if refused := heldAt(t, Floor-1).Readable(PutObject{Kind: kind}); refused != nil {

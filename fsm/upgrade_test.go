@@ -72,14 +72,14 @@ func TestReadableNamesWhoIsBehind(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
 	log.format = Floor
-	log.ok(t, PutNode{Node{ID: "old", Version: "v0.10", Format: Floor}})
+	log.ok(t, PutNode{Node{ID: "old", Version: "v0.11", Format: Floor}})
 	log.ok(t, PutNode{Node{ID: "new", Format: Floor + 1}})
 	if refused := s.View().Readable(PutObject{}); refused != nil {
 		t.Errorf("an op that all nodes can read is refused: %v", refused)
 	}
 	finish := FinishUpgrade{Format: Floor + 1}
 	refused := s.View().Readable(finish)
-	if refused == nil || refused.Code != CodeUpgrade || !strings.Contains(refused.Detail, "yet: old (reads 17, version v0.10);") {
+	if refused == nil || refused.Code != CodeUpgrade || !strings.Contains(refused.Detail, "yet: old (reads 18, version v0.11);") {
 		t.Fatalf("refused with %v", refused)
 	}
 	log.ok(t, PutNode{Node{ID: "old", Format: Floor + 1}})

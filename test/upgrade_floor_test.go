@@ -88,7 +88,7 @@ func (l *lab) awaitFloor(t *testing.T, node string) {
 	})
 }
 
-// TestSlowAnOldMemberIsNoDeadEnd runs an agent beside a dead member that last ran a release before 0.10.0.
+// TestSlowAnOldMemberIsNoDeadEnd runs an agent beside a dead member that last ran a release before fsm.FloorRelease.
 func TestSlowAnOldMemberIsNoDeadEnd(t *testing.T) {
 	t.Parallel()
 	for _, format := range []uint32{1, fsm.Floor - 1} {
@@ -130,7 +130,7 @@ func (l *lab) saysToGoThroughTheFloor(t *testing.T, old string) {
 	})
 	for exit, commands := range map[int][]string{
 		0: {"upgrade"},
-		3: {"upgrade finish", "upgrade finish --after 14d", "block add 203.0.113.9 --new-only --direction in"},
+		3: {"upgrade finish", "upgrade finish --after 14d", "block add guest1 --from 203.0.113.9"},
 	} {
 		for _, command := range commands {
 			if text := l.on(t, "node-1", "", exit, strings.Fields(command)...); !says(text) {
@@ -191,7 +191,7 @@ func (l *lab) keepsAndLiftsBlocks(t *testing.T, format uint32) {
 //test:upgrade it opens the data of earlier releases
 func TestSlowAnAgentRunsOnOldData(t *testing.T) {
 	t.Parallel()
-	agentRunsOn(t, "fixtures/format-1/fleet.age", "fixtures/format-5/fleet.age", "fixtures/0.9/fleet.age")
+	agentRunsOn(t, "fixtures/format-1/fleet.age", "fixtures/format-5/fleet.age", "fixtures/0.10/fleet.age")
 }
 
 //test:long it restores each fixture, and starts an agent on it

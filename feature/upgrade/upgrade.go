@@ -37,7 +37,7 @@ func New() feature.Feature {
 				Look:   func(time.Time) string { text, _ := f.unfinished.Load().(string); return text },
 			}, {
 				Code: "release_skipped", Severity: fsm.Critical,
-				Advice: "Upgrade the nodes that are named to 0.10.0 first, or retire those that will not return. " +
+				Advice: "Upgrade the nodes that are named to " + fsm.FloorRelease + " first, or retire those that will not return. " +
 					"Until then, blocks stay in force and can be lifted, but most other changes are refused.",
 				Look: func(time.Time) string {
 					select {
