@@ -13,8 +13,8 @@ import (
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
-// oldSources enforces the policy step "sources" as it is stored before format 18: as addresses in a response, and not as a block. Its
-// tables and its saved measures have the name and the form of release 0.10.0, so that either release replaces those of the other.
+// oldSources enforces the policy step "sources" as it was stored before format 18: as addresses in a response, and not as a block. Such a
+// response stays in force after an upgrade or a restore. The tables and the saved measures keep the name that those releases gave them.
 type oldSources struct {
 	*restrict.Restriction[netip.Prefix]
 }

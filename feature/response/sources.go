@@ -16,10 +16,6 @@ func (w *worker) dropSources(ctx context.Context, id string, step int, sources [
 		return nil
 	}
 	op := fsm.AddBlock{Target: fsm.Target{ToVM: a.VM}, Terms: fsm.Terms{From: &fsm.Peers{Prefixes: sources}}}
-	if w.node.View().Writes() < fsm.FormatOf(op) {
-		a.InForce = withOldSources(a.InForce, sources)
-		return nil
-	}
 	refused, err := w.addBlock(ctx, id, step, op, a)
 	if refused != nil {
 		a.Why = fmt.Sprintf("no %s: %s", kindSources, refused)

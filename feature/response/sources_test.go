@@ -1,13 +1,11 @@
 package response
 
 import (
-	"fmt"
 	"net/http"
 	"testing"
 	"testing/synctest"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/incident"
 )
 
@@ -29,20 +27,5 @@ func TestDecliningLetsTheSourcesInAgain(t *testing.T) {
 			t.Fatal(code)
 		}
 		want(t, "afterwards", f.dropped()+f.state("i1"), stateStopped)
-	})
-}
-
-func TestSourcesAreDroppedBeforeTheUpgradeIsFinal(t *testing.T) {
-	synctest.Test(t, func(t *testing.T) {
-		f := fleetOf(t, apitest.NewUpgraded(t, 17))
-		_, stop := f.lead()
-		defer stop()
-		f.attackFromOneSource()
-		want(t, "blocks", f.dropped(), "")
-		var inForce []string
-		for _, s := range responses(f.View())["i1"].InForce {
-			inForce = append(inForce, s.Kind+" "+s.Parameter)
-		}
-		want(t, "in force", fmt.Sprint(inForce), "[sources 203.0.113.1]")
 	})
 }
