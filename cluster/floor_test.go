@@ -92,7 +92,7 @@ func TestAnOldMemberHoldsTheLogUntilItIsRetired(t *testing.T) {
 			n.propose(fsm.Command{Actor: "test", Op: fsm.PutNode{Node: fsm.Node{ID: n.id, Format: fsm.Format,
 				IDScopes: []fsm.IDScope{{Driver: "proxmox", Prefix: "pve-"}}}}})
 			b := n.propose(fsm.Command{Actor: "test", Op: fsm.AddBlock{Target: target(t, "192.0.2.1/32"), Force: true}}).Block
-			if b = n.propose(fsm.Command{Actor: "test", Op: fsm.Unblock{ID: b.ID}}).Block; !b.State.Over() {
+			if b = n.propose(fsm.Command{Actor: "test", Op: fsm.LiftBlock{ID: b.ID}}).Block; !b.State.Over() {
 				t.Errorf("the block is %s", b.State)
 			}
 			time.Sleep(time.Minute)

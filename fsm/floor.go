@@ -49,39 +49,18 @@ func admitsBelowFloor(op Op) bool {
 	return true
 }
 
-// InLogFormat returns op in a form that a log below Floor takes, if the op is needed to get out of that state or to unblock: a node
-// reports its version, a user logs in, and a block is lifted. Only details that nothing depends on are left out. Other ops are returned as
-// they are.
+// InLogFormat returns a node's report of its version in a form that a log below Floor takes, because the raise waits for these reports.
+// Only details that nothing depends on are left out. Other ops are returned as they are.
 func (v *View) InLogFormat(op Op) Op {
-	if v.Format() >= Floor {
+	report, isReport := op.(PutNode)
+	if !isReport || v.Format() >= Floor {
 		return op
 	}
-	fits := func(op Op) bool { return FormatOf(op) <= v.Writes() }
-	switch op := op.(type) {
-	case PutNode:
-		if !fits(PutNode{Node{AssignableGateways: op.Node.AssignableGateways}}) {
-			op.Node.AssignableGateways = nil
-		}
-		if !fits(op) {
-			op.Node.IDScopes = nil
-		}
-		return op
-	case CreateSession:
-		if !fits(op) {
-			op.DisplayName = ""
-		}
-		if !fits(op) {
-			op.Note = false
-		}
-		return op
-	case Unblock:
-		switch {
-		case fits(op), !op.Until.IsZero(), op.Duration != 0, len(op.Only) > 0, op.Note != "":
-		case op.At.IsZero():
-			return LiftBlock{ID: op.ID, IfRevision: op.IfRevision}
-		default:
-			return PatchBlock{ID: op.ID, IfRevision: op.IfRevision, EndsAt: &op.At}
-		}
+	if FormatOf(PutNode{Node{AssignableGateways: report.Node.AssignableGateways}}) > v.Writes() {
+		report.Node.AssignableGateways = nil
 	}
-	return op
+	if FormatOf(report) > v.Writes() {
+		report.Node.IDScopes = nil
+	}
+	return report
 }

@@ -5,7 +5,6 @@ import (
 	"reflect"
 	"strings"
 	"testing"
-	"time"
 )
 
 // heldAt returns a state with a format, and a member that reads no more.
@@ -19,14 +18,13 @@ func heldAt(t *testing.T, format uint32) *View {
 }
 
 func TestOldMembersAreNoDeadEnd(t *testing.T) {
-	gateways, at := []netip.Addr{netip.MustParseAddr("192.0.2.1")}, time.Unix(1_800_000_000, 0)
+	gateways := []netip.Addr{netip.MustParseAddr("192.0.2.1")}
 	for format := uint32(1); format < Floor; format++ {
 		v := heldAt(t, format)
 		for _, op := range []Op{
 			PutNode{Node{ID: "new", Format: Format, AssignableGateways: gateways, IDScopes: []IDScope{{Driver: "proxmox"}}}},
-			RetireNode{ID: "old"}, AdmitNode{}, RenewNode{}, CreateSession{Note: true},
-			CreateSession{DisplayName: "Ann", Scope: ScopeAdmin},
-			AddBlock{}, LiftBlock{}, LiftReason{}, Unblock{ID: "b1"}, Unblock{ID: "b1", At: at}, Batch{Ops: []Op{FireBlock{}}},
+			RetireNode{ID: "old"}, AdmitNode{}, RenewNode{}, CreateSession{},
+			AddBlock{}, LiftBlock{}, LiftReason{}, Batch{Ops: []Op{FireBlock{}}},
 		} {
 			if refused := v.Readable(op); refused != nil || FormatOf(v.InLogFormat(op)) > format {
 				t.Errorf("format %d does not take %+v: %v", format, op, refused)
@@ -53,22 +51,15 @@ func TestOldMembersAreNoDeadEnd(t *testing.T) {
 }
 
 func TestInLogFormatKeepsTheMeaning(t *testing.T) {
-	gateways, at := []netip.Addr{netip.MustParseAddr("192.0.2.1")}, time.Unix(1_800_000_000, 0)
+	gateways := []netip.Addr{netip.MustParseAddr("192.0.2.1")}
 	scopes := []IDScope{{Driver: "proxmox"}}
 	for _, c := range []struct {
 		format   uint32
 		op, want Op // want is nil if op stays as it is
 	}{
-		{8, Unblock{ID: "b1", IfRevision: 7}, LiftBlock{ID: "b1", IfRevision: 7}},
-		{8, Unblock{ID: "b1", IfRevision: 7, At: at}, PatchBlock{ID: "b1", IfRevision: 7, EndsAt: &at}},
-		{8, Unblock{ID: "b1", Until: at}, nil},
-		{8, Unblock{ID: "b1", Duration: time.Hour}, nil},
-		{8, Unblock{ID: "b1", Only: []Target{{VM: "vm1"}}}, nil},
-		{8, Unblock{ID: "b1", Note: "paid"}, nil},
-		{9, Unblock{ID: "b1"}, nil},
+		{8, PutNode{Node{AssignableGateways: gateways, IDScopes: scopes}}, PutNode{}},
 		{14, PutNode{Node{AssignableGateways: gateways, IDScopes: scopes}}, PutNode{Node{IDScopes: scopes}}},
 		{15, PutNode{Node{AssignableGateways: gateways, IDScopes: scopes}}, nil},
-		{12, CreateSession{DisplayName: "Ann", Note: true}, CreateSession{Note: true}},
 		{16, AddBlock{Terms: Terms{NewOnly: true}}, nil},
 	} {
 		if c.want == nil {

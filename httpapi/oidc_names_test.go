@@ -7,8 +7,6 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -37,16 +35,5 @@ func TestTheAuditNamesUsersOfAProvider(t *testing.T) {
 	}
 	if want := []string{"session ann", "block ann", "session lee", "session lee", "session lee"}; !slices.Equal(got, want) {
 		t.Errorf("the audit has %q, want %q", got, want)
-	}
-}
-
-func TestALoginByAProviderWorksWithAnOldMember(t *testing.T) {
-	p := newProvider(t)
-	f := apitest.NewUpgraded(t, 12)
-	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: 12}})
-	b := newBrowser(newOIDCServer(t, f, p))
-	b.do(t, "GET", visit(t, b, p), "")
-	if who := decode[wire.Whoami](t, b.do(t, "GET", "/v1/whoami", ""), 200); who.Session.DisplayName != "" {
-		t.Errorf("the earlier version can't read the session %+v", who.Session)
 	}
 }

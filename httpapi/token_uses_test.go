@@ -105,12 +105,11 @@ func TestUsesOfTokensAreSeldomWritten(t *testing.T) {
 	})
 }
 
-// TestWhileAnOldMemberHoldsTheFormatBack: logins and tokens work, but the state does not record details that this member can't read, such
-// as the last login.
-func TestWhileAnOldMemberHoldsTheFormatBack(t *testing.T) {
-	f := apitest.NewUpgraded(t, 1)
+func TestALoginWorksWhileAnOldMemberHoldsTheFormatBack(t *testing.T) {
+	const old = fsm.Floor - 1
+	f := apitest.NewUpgraded(t, old)
 	f.Admit("n2")
-	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: 1}})
+	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: old}})
 	f.Apply(fsm.PutUser{Name: "ann", Scope: fsm.ScopeAdmin, Password: walkPassword()})
 	s := newServer(t, f)
 	for _, finished := range []bool{false, true} {
@@ -119,15 +118,11 @@ func TestWhileAnOldMemberHoldsTheFormatBack(t *testing.T) {
 			f.Apply(fsm.FinishUpgrade{Format: fsm.Format})
 		}
 		decode[wire.Whoami](t, newBrowser(s).login(t, "ann", rightPassword), 200)
-		u := decode[wire.User](t, s.do(t, request{path: "/v1/users/ann"}), 200)
-		if known := !u.LastLogin.IsZero() && u.LastFrom == "192.0.2.200"; known != finished {
-			t.Errorf("finished: %t, and after the login the user is %+v", finished, u)
-		}
 		st := decode[wire.Status](t, s.do(t, request{path: "/v1/status"}), 200)
 		if waits := st.Upgrade != nil && st.Upgrade.State == wire.UpgradeRolling; waits == finished {
 			t.Errorf("finished: %t, and the status has %+v", finished, st.Upgrade)
 		}
-		if f.View().Format() != fsm.Format && finished || f.View().Format() != 1 && !finished {
+		if f.View().Format() != fsm.Format && finished || f.View().Format() != old && !finished {
 			t.Errorf("finished: %t, and the log has format %d", finished, f.View().Format())
 		}
 	}

@@ -186,18 +186,6 @@ func TestLiftingInTheFirstFormat(t *testing.T) {
 	}
 }
 
-// TestUnblockingOneVMOfANetworkBeforeExemptions: an old member can hold the log at a format whose exceptions name addresses.
-func TestUnblockingOneVMOfANetworkBeforeExemptions(t *testing.T) {
-	f := apitest.NewUpgraded(t, 12)
-	d := helpDesk{&syncing{t, f, newServer(t, f)}}
-	f.RunVM("vm-1", "web", "n1", "198.51.100.1")
-	f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("198.51.100.0/24")}, Reason: "abuse"})
-	d.support("/b1/unblock", `{"only":{"vm":"web"}}`)
-	if b, _ := f.View().Block("b1"); !b.Excepts(fsm.Target{Prefix: netip.MustParsePrefix("198.51.100.1/32")}) {
-		t.Errorf("the block is %+v", b)
-	}
-}
-
 func TestAGracePeriodPostponesBillingsNextStep(t *testing.T) {
 	d := newHelpDesk(t)
 	tomorrow := time.Now().Add(24 * time.Hour).Truncate(time.Second)

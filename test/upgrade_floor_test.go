@@ -26,7 +26,6 @@ import (
 	"github.com/palisade/palisade/internal/state/floor"
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
-	"github.com/palisade/palisade/internal/testutil/probe"
 	"github.com/palisade/palisade/internal/util/files"
 	"github.com/palisade/palisade/test/rig"
 )
@@ -100,12 +99,10 @@ func TestSlowAnOldMemberIsNoDeadEnd(t *testing.T) {
 				fsm.AdmitNode{Token: "old", Hash: hash, Node: fsm.Admission{ID: "old-node", Address: "10.90.0.9:7420",
 					Gossip: "10.90.0.9:7421", KeyHash: hash, NotAfter: time.Now().Add(time.Hour), Format: format}})
 			l.saysToGoThroughTheFloor(t, "old-node")
-			l.keepsAndLiftsBlocks(t, format)
-			const password = "correct horse battery"
-			l.on(t, "node-1", password+"\n", 0, "user", "add", "ann", "--role", "admin", "--password-file", "-")
-			login := l.raw(t, "node-1", http.MethodPost, "/v1/login", `{"user":"ann","password":"`+password+`"}`, "Palisade-CSRF", "1")
-			if login.status != http.StatusOK {
-				t.Errorf("a login: %d %s", login.status, login.body)
+			l.reportsOwner(t, "guest1", "acct-1") // format 1 can't take that report
+			if format == fsm.Floor-1 {
+				l.keepsAndLiftsBlocks(t)
+				l.logsIn(t)
 			}
 			if got := l.logFormat(t, "node-1"); got != format {
 				t.Fatalf("the log has format %d", got)
@@ -140,25 +137,35 @@ func (l *lab) saysToGoThroughTheFloor(t *testing.T, old string) {
 	}
 }
 
-func (l *lab) keepsAndLiftsBlocks(t *testing.T, format uint32) {
+func (l *lab) reportsOwner(t *testing.T, guest, owner string) {
+	t.Helper()
+	file := filepath.Join(l.Dir(), "node-1", "vms.d", l.guest(t, guest).VM+".json")
+	check(t, files.ReplaceBytes(file, []byte(strings.Replace(read(t, file), "{", `{"owner":"`+owner+`",`, 1))))
+}
+
+func (l *lab) logsIn(t *testing.T) {
+	t.Helper()
+	const password = "correct horse battery"
+	l.on(t, "node-1", password+"\n", 0, "user", "add", "ann", "--role", "admin", "--password-file", "-")
+	login := l.raw(t, "node-1", http.MethodPost, "/v1/login", `{"user":"ann","password":"`+password+`"}`, "Palisade-CSRF", "1")
+	if login.status != http.StatusOK {
+		t.Errorf("a login: %d %s", login.status, login.body)
+	}
+}
+
+func (l *lab) keepsAndLiftsBlocks(t *testing.T) {
 	t.Helper()
 	run := func(command string) { t.Helper(); l.on(t, "node-1", "", 0, strings.Fields(command)...) }
 	guest, flows := l.guest(t, "guest1"), l.Flows(t)
 	blocked, others := flows.UDP("guest1", fleet.Outside), flows.UDP("guest2", "guest3")
 	flows.Passing(blocked)
 	block, _ := l.Block(t, "node-1", client.Target{VM: guest.VM})
-	var restricted []*probe.Flow
-	if format >= 7 { // blocks on all VMs are restrictions, in a table of their own
-		toPort := l.Flows(t)
-		toPort.UsePort(2525)
-		restricted = toPort.UDP("guest2", fleet.Outside)
-		flows.Passing(restricted)
-		run("block add --all-vms --port udp/2525 --direction both --wait")
-	}
+	toPort := l.Flows(t)
+	toPort.UsePort(2525)
+	restricted := toPort.UDP("guest2", fleet.Outside) // blocks on all VMs are restrictions, in a table of their own
+	flows.Passing(restricted)
+	run("block add --all-vms --port udp/2525 --direction both --wait")
 	since := time.Now()
-	// Format 1 can't take a report with an owner, so the agent can't report the guest any more.
-	file := filepath.Join(l.Dir(), "node-1", "vms.d", guest.VM+".json")
-	check(t, files.ReplaceBytes(file, []byte(strings.Replace(read(t, file), "{", `{"owner":"acct-1",`, 1))))
 	l.kill(t, "node-1")
 	l.start(t, "node-1")
 	flows.Silent(slices.Concat(blocked, restricted), since)

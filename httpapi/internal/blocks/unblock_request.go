@@ -51,9 +51,6 @@ func newUnblock(v *fsm.View, b *fsm.Block, r *wire.UnblockRequest) (unblock, *wi
 	if addresses := addressesIn(v, vm, b.Target); len(addresses) > 0 {
 		u.parts = addresses
 	}
-	if !v.HasExemptions() { // an old member holds the log, whose exceptions name addresses
-		u.Only = u.parts
-	}
 	return u, nil
 }
 
