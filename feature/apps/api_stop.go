@@ -103,7 +103,7 @@ func inheritSecrets(v *fsm.View, a *state.App, b *apitypes.AppRequest, kept *sta
 		a.Port = cmp.Or(kept.Port, a.Port)
 	}
 	for _, f := range kept.Files {
-		// A leader with release 0.10.0 deletes the contents, and no replica could start without them.
+		// Stored data can lack the contents, because leaders of 0.10.0 deleted them. No replica could start without them.
 		if _, stored := state.FileParts.Object(v, f.PartIDs()[0]); !stored {
 			a.UnsetFile(f.Path)
 		}

@@ -7,7 +7,6 @@
 package apps
 
 import (
-	"context"
 	"path/filepath"
 	"sync"
 	"time"
@@ -123,7 +122,6 @@ func (s *service) answerTo(answers map[string]fsm.Answerer) {
 	add(scheduler.AskReasons.By(s.scheduler.Answer))
 	add(scheduler.AskDepartures.By(s.scheduler.AnswerDepartures))
 	add(certs.AskWaits.By(s.issuer.Answer))
-	add(askSettings.By(func(context.Context, struct{}) *bool { return new(true) }))
 	add(connection.AskLinks.By(s.connector.Answer))
 	add(metering.AskPending.By(s.counter.Answer))
 }

@@ -88,9 +88,6 @@ func sameContainer(a, b *state.App) bool {
 		(a.Before == nil || b.Before != nil && a.Before.Asked.Equal(b.Before.Asked))
 }
 
-// askSettings is never asked by this build. A node of 0.10.0 refuses most changes of an app unless the leader answers it.
-const askSettings fsm.Question[struct{}, bool] = "app_settings"
-
 // versionOf returns the version number of a changed app. Only promoteOrRollBack returns an app to an earlier version; every other change
 // that needs new containers gets a new number.
 func versionOf(a, previous *state.App, r *state.Release) int {
