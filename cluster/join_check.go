@@ -45,8 +45,6 @@ type CallBack struct {
 	IDs *idscope.Usage `json:"ids,omitempty"`
 	// Config has the config keys that must be equal on all nodes.
 	Config *sharedconfig.Keys `json:"config,omitempty"`
-	// Format is that of the fleet's log. Release 0.10.0 takes from it which keys of Config to compare.
-	Format uint32 `json:"format,omitempty"`
 }
 
 // callBackAnswer is the detail of a refusal with codeCalledBack.
@@ -134,7 +132,7 @@ func (c *Cluster) callBack(ctx context.Context, req *peerpb.AdmitRequest) *peerp
 		return preview(view, req)
 	}
 	out := callBackAnswer{CallBack: CallBack{Gossip: self.Gossip, IDs: idscope.UsageOf(view)}, Refusal: refusal}
-	out.Config, out.Format = new(sharedconfig.OfFleet(view)), view.Format()
+	out.Config = new(sharedconfig.OfFleet(view))
 	var calls sync.WaitGroup
 	calls.Go(func() { out.PeerError = call(ctx, "tcp", req.GetAddress()) })
 	calls.Go(func() { out.GossipError = call(ctx, "tcp", req.GetGossip()) })
