@@ -28,7 +28,6 @@ func (r *Restriction[T]) plan(c *Change) (*outcome[T], error) {
 	}
 	sameGuests := false
 	if len(p.Measures) > 0 {
-		changed.Devices = true
 		sameGuests = r.roster.updateGuests(s, touched, p.Links)
 		p.Guests, p.ids = r.roster.guests, r.roster.ids
 	} else {

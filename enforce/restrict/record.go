@@ -19,8 +19,7 @@ import (
 
 // record is what a node saves of a restriction. It is enough to write the tables without the replicated state.
 type record[T any] struct {
-	Index      uint64           `json:"index"`             // log index of the last change; must be the first field
-	Devices    bool             `json:"devices,omitempty"` // true with any measure: release 0.10.0 needs it for rules on devices
+	Index      uint64           `json:"index"` // log index of the last change; must be the first field
 	Measures   []Measure[T]     `json:"measures,omitempty"`
 	Shared     Shared           `json:"shared,omitempty"`
 	Guests     map[string]Guest `json:"guests,omitempty"`
