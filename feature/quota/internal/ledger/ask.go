@@ -19,7 +19,7 @@ const (
 	AskRows fsm.Question[RowsQuestion, RowsAnswer] = "quota_rows"
 )
 
-// UsedQuestion can limit AskUsed to the quotas that one account owns. Nodes of 0.10.0 answer for all quotas anyway.
+// UsedQuestion can limit AskUsed to the quotas that one account owns.
 type UsedQuestion struct {
 	Account string `json:"account,omitempty"`
 }

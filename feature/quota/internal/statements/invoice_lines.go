@@ -35,7 +35,7 @@ type Selection struct {
 	Month   string    `json:"month"` // periods that begin in it; "": those that Now is in
 	Now     time.Time `json:"now"`
 	Account string    `json:"account"` // "": all
-	// VMs, which is sorted, chooses only the lines of these VMs; nil: all lines. Nodes of 0.10.0 answer for all lines anyway.
+	// VMs, which is sorted, chooses only the lines of these VMs; nil: all lines.
 	VMs []string `json:"vms,omitempty"`
 	// Writes is the progress of the journals that a node must have. One that is behind would put traffic on other lines.
 	Writes uint64 `json:"writes,omitempty"`
