@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"slices"
 	"sync"
 	"time"
 
@@ -27,7 +26,7 @@ type review struct {
 }
 
 // watchClearText encrypts this node's direction of links in clear text once that is proved to work, until ctx ends. It also returns links
-// to clear text if an end can't encrypt any more, as after a downgrade.
+// to clear text if an end can't encrypt any more, and clear text is allowed or tolerated.
 func (m *mover) watchClearText(ctx context.Context) error {
 	round := func(ctx context.Context) (time.Duration, error) {
 		byNode := map[string][]state.StoredLink{}
@@ -82,10 +81,7 @@ func (m *mover) reviewLinks(ctx context.Context, node string, links []state.Stor
 	if err != nil {
 		r.why = err.Error()
 	}
-	// A VM is offline while its link is encrypted towards a downgraded node, so a node that does not answer is asked again at once.
-	encrypted := slices.ContainsFunc(links, func(l state.StoredLink) bool { return l.Encrypted.Any() })
-	urgent := encrypted && !sameVersion(m.node.View(), m.node.ID, node)
-	if r.why != "" && !urgent {
+	if r.why != "" {
 		r.retryAt = time.Now().Add(proofInterval)
 	}
 	return r

@@ -9,7 +9,6 @@ import (
 
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
-	"github.com/palisade/palisade/fsm"
 )
 
 // handshakeTime is how long a first handshake may take on a LAN before it is begun again.
@@ -26,8 +25,7 @@ type prospect struct {
 func (m *mover) prospectWith(ctx context.Context, node string) (prospect, error) {
 	view := m.node.View()
 	p := prospect{allowed: m.cfg.AllowClearText, tolerated: !state.IsStrict(view)}
-	hasKeys := state.HaveKeys(view, m.node.ID, node)
-	if hasKeys && sameVersion(view, m.node.ID, node) {
+	if state.HaveKeys(view, m.node.ID, node) {
 		return p, nil
 	}
 	if _, published := state.KeyKind.Object(view, m.node.ID); !published {
@@ -44,21 +42,12 @@ func (m *mover) prospectWith(ctx context.Context, node string) (prospect, error)
 		return p, fmt.Errorf("%s %w", node, protocol.ErrUnknownQuestion)
 	case answer.Why != "":
 		return p, errors.New(answer.Why)
-	case answer.Encryption == nil: // after a downgrade, the state still has its key
-		p.obstacle, p.tolerated = node+" runs a release that can't encrypt tunnels", true
-		return p, nil
 	}
 	p.allowed = p.allowed || answer.Encryption.AllowsClearText
-	if !hasKeys && p.obstacle == "" {
+	if p.obstacle == "" {
 		p.obstacle = fmt.Sprintf("%s can't encrypt tunnels: %s", node, cmp.Or(answer.Encryption.Why, "its key has not arrived yet"))
 	}
 	return p, nil
-}
-
-func sameVersion(view *fsm.View, a, b string) bool {
-	first, known := view.Node(a)
-	second, alsoKnown := view.Node(b)
-	return known && alsoKnown && first.Version == second.Version
 }
 
 // chooseEncryption decides whether a new link to this node is encrypted. It returns an error if there may be no such link.
@@ -90,7 +79,7 @@ func (m *mover) mayFallBack(ctx context.Context, l *state.StoredLink) bool {
 		return true
 	}
 	home, err := ask(ctx, m, l.Home.Node, protocol.AskHome, protocol.HomeQuestion{})
-	return err == nil && home.Encryption != nil && home.Encryption.AllowsClearText
+	return err == nil && home.Encryption.AllowsClearText
 }
 
 func (m *mover) endEncryption(ctx context.Context, l *state.StoredLink, why string) error {

@@ -22,28 +22,23 @@ import (
 type pair struct {
 	upgraded             bool   // the fleet was formed by a release without encryption
 	keys, proved, allows string // the nodes that have a key, are proved, and allow clear text
-	oldHome              bool   // a runs a release without encryption
 }
 
 // away returns the mover of b.
 func (p pair) away(t *testing.T) (*mover, *apitest.Fleet) {
 	t.Helper()
 	f := apitest.New(t, "b", "a")
-	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "a", Version: "new"}})
-	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "b", Version: "new"}})
+	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "a"}})
+	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "b"}})
 	if !p.upgraded {
 		f.Apply(shared.TunnelRules.Put(shared.TunnelRuleID, shared.TunnelRule{Strict: true}, nil))
 	}
 	for node := range strings.FieldsSeq(p.keys) {
 		f.Apply(state.KeyKind.Put(node, state.Key{Public: node, Proved: strings.Contains(p.proved, node)}, nil))
 	}
-	says := &protocol.Encryption{AllowsClearText: strings.Contains(p.allows, "a")}
+	says := protocol.Encryption{AllowsClearText: strings.Contains(p.allows, "a")}
 	if !strings.Contains(p.keys, "a") {
 		says.Why = wireguard.ErrUnsupported.Error()
-	}
-	if p.oldHome {
-		says = nil
-		f.Apply(fsm.PutNode{Node: fsm.Node{ID: "a", Version: "old"}})
 	}
 	topic, answer := protocol.AskHome.By(func(context.Context, protocol.HomeQuestion) *protocol.HomeAnswer {
 		return &protocol.HomeAnswer{Encryption: says}
@@ -69,8 +64,6 @@ func TestANewLinkIsEncryptedOrNeedsConsent(t *testing.T) {
 		"this node can't":        {pair: pair{keys: "a"}, refusal: "b can't encrypt tunnels: its kernel has no module wireguard"},
 		"consent at home":        {pair: pair{keys: "b", allows: "a"}},
 		"consent here":           {pair: pair{keys: "a", allows: "b"}},
-		"an old home node":       {pair: pair{keys: "b", oldHome: true}},
-		"a downgraded home node": {pair: pair{keys: "a b", proved: "a b", oldHome: true}},
 		"upgraded, one can't":    {pair: pair{upgraded: true, keys: "b"}},
 		"upgraded, home proved":  {pair: pair{upgraded: true, keys: "a b", proved: "a"}, encrypted: true, fallsBack: true},
 		"upgraded, away proved":  {pair: pair{upgraded: true, keys: "a b", proved: "b"}, encrypted: true, fallsBack: true},
@@ -104,8 +97,8 @@ func TestALinkReturnsToClearTextOnlyWithAReason(t *testing.T) {
 		stays bool
 	}{
 		"nothing has changed":          {pair{keys: "a b", proved: "a b", allows: "a b"}, true},
-		"a downgrade":                  {pair{keys: "a b", proved: "a b", oldHome: true}, false},
 		"a kernel without the module":  {pair{keys: "b"}, true},
+		"the same, in an old fleet":    {pair{upgraded: true, keys: "b"}, false},
 		"the same, with consent there": {pair{keys: "b", allows: "a"}, false},
 	} {
 		m, f := c.away(t)

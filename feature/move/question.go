@@ -23,7 +23,7 @@ func (m *mover) home(ctx context.Context, q protocol.HomeQuestion) *protocol.Hom
 		return &protocol.HomeAnswer{Why: err.Error()}
 	}
 	a := &protocol.HomeAnswer{Address: address, Port: m.cfg.Port}
-	a.Encryption = &protocol.Encryption{Why: m.whyNoKey(), AllowsClearText: m.cfg.AllowClearText, Problem: m.cannotEncrypt(time.Now())}
+	a.Encryption = protocol.Encryption{Why: m.whyNoKey(), AllowsClearText: m.cfg.AllowClearText, Problem: m.cannotEncrypt(time.Now())}
 	existing, err := m.look()
 	if err != nil {
 		return &protocol.HomeAnswer{Why: err.Error()}

@@ -201,10 +201,10 @@ func (s *site) configure(t *testing.T, node, key string) {
 	}
 }
 
-// TestReleaseAnUpgradeEncryptsTunnels begins with a tunnel of the last release, and ends with the way back.
+// TestReleaseTunnelsStayEncryptedInAnUpgrade begins with a tunnel of the last release, and ends with the way back.
 //
 //test:norace it runs under emulation
-func TestReleaseAnUpgradeEncryptsTunnels(t *testing.T) {
+func TestReleaseTunnelsStayEncryptedInAnUpgrade(t *testing.T) {
 	t.Parallel()
 	if !nstest.InDebian() {
 		debian, previous := debianWithAgents(t), os.Getenv("PALISADE_PREVIOUS")
@@ -219,7 +219,7 @@ func TestReleaseAnUpgradeEncryptsTunnels(t *testing.T) {
 		t.Log(debian.Run(t, "^"+t.Name()+"$"))
 		return
 	}
-	const old, problem = "/bin/previous", "tunnel_in_clear_text"
+	const old = "/bin/previous"
 	s := spiedSite(t, old)
 	replace := func(node, program string) {
 		t.Helper()
@@ -236,33 +236,20 @@ func TestReleaseAnUpgradeEncryptsTunnels(t *testing.T) {
 	v.start(t, "node-1")
 	v.migrate(t, "node-3")
 	v.awaitLink(t, "node-1", "node-2")
-	v.awaitReadable(t, true)
+	v.awaitReadable(t, false)
 
 	lost := v.countLosses(t)
-	const closed = `add table inet closed { chain in { type filter hook input priority 0; iifname "palwg" drop; }; }`
-	in(t, s.ns("node-3"), "nft", closed)
-	replace("node-3", binary(t))
-	s.awaitProblem(t, "node-3", problem+" the tunnel of VM vm1 to node-1 is in clear text: node-1 runs a release that can't", true)
-	replace("node-1", binary(t))
-	s.awaitProblem(t, "node-3", "on the interface palwg", true)
-	v.awaitReadable(t, true)
-	in(t, s.ns("node-3"), "nft", "delete table inet closed")
+	for _, program := range []string{binary(t), old} {
+		replace("node-3", program)
+		replace("node-1", program)
+	}
+	if n := lost(); n > 5 {
+		t.Errorf("the VM was offline: it lost %d pings, of 10 a second", n)
+	}
+	if n := s.read(t); n != 0 {
+		t.Errorf("the router has read %d packets", n)
+	}
 	v.awaitReadable(t, false)
-	s.awaitProblem(t, "node-3", problem, false)
-	n := lost()
-	t.Logf("the upgrade lost %d pings, of 10 a second", n)
-	if n > 5 {
-		t.Error("the VM was offline")
-	}
-
-	for _, node := range []string{"node-1", "node-3"} {
-		lost = v.countLosses(t)
-		replace(node, old)
-		v.awaitReadable(t, true)
-		t.Logf("the downgrade of %s lost %d pings", node, lost())
-		replace(node, binary(t))
-		v.awaitReadable(t, false)
-	}
 }
 
 // countLosses lets the VM ping the outside, until the returned function is called.

@@ -170,7 +170,7 @@ func stuck(ctx context.Context, f api.Fleet, vm *fsm.VM) string {
 			return fmt.Sprintf("bridges in [move] of %s excludes %s", vm.Node, s.Bridge)
 		}
 	}
-	if home.Why == "" && home.Encryption != nil && state.IsStrict(f.View()) {
+	if home.Why == "" && state.IsStrict(f.View()) {
 		return home.Encryption.Problem
 	}
 	return home.Why

@@ -42,8 +42,8 @@ type HomeAnswer struct {
 	Port     uint16     `json:"port"`
 	Off      bool       `json:"off"` // the node makes no links
 	Why      string     `json:"why"` // why the node can't name the segment of each interface; "" if it can
-	// Encryption is missing in the answers of releases that can't encrypt links.
-	Encryption *Encryption `json:"encryption,omitempty"`
+
+	Encryption Encryption `json:"encryption"`
 }
 
 // Encryption says whether a node can encrypt links.

@@ -58,7 +58,7 @@ func (l *Link) EncryptFrom(node string) {
 	l.Encrypted.Away = l.Encrypted.Away || l.Away.Node == node
 }
 
-// Key is the WireGuard key of a node. A node whose kernel or release can't encrypt has none.
+// Key is the WireGuard key of a node. A node whose kernel can't encrypt has none.
 type Key struct {
 	Public string `json:"public"` // in base64
 	// Proved is true once an encrypted test frame has reached the node through its firewall.
