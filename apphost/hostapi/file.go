@@ -53,7 +53,7 @@ func DecryptFiles(files []ConfigFile, environment map[string]string) (map[string
 }
 
 // EnvironmentID returns the id for which the environment of a place is sealed. With files, it differs from the id of the place. So a host
-// below MinLevel can't decrypt the environment, and does not start the app without its files.
+// whose release does not know files can't decrypt the environment, and does not start the app without its files.
 func EnvironmentID(place string, hasFiles bool) string {
 	if hasFiles {
 		return place + " with files"

@@ -25,8 +25,8 @@ const Level = 5
 
 // MinLevel is the lowest Level of a host's service that the fleet works with, and MinRelease is the first release that has it.
 const (
-	MinLevel   = 4
-	MinRelease = "0.10.0"
+	MinLevel   = 5
+	MinRelease = "0.11.0"
 )
 
 // Report is what a host says about its places. It comes from a machine that somebody else owns: the fleet must call Clean, and must not

@@ -27,18 +27,14 @@ type Volume struct {
 	Hold bool `json:"hold,omitempty"`
 }
 
-// LiveJobPrefix begins the id of a Copy job that must fail rather than stop the app, whatever Freeze says. Hosts know it from LiveJobLevel
-// on. It is a part of the id, so that it also reaches the host through a node that is not upgraded yet.
-const (
-	LiveJobPrefix = "live-"
-	LiveJobLevel  = 5
-)
+// LiveJobPrefix begins the id of a Copy job that must fail rather than stop the app, whatever Freeze says.
+const LiveJobPrefix = "live-"
 
 // LiveOnly reports whether the requested copy must fail if it can't be made while the app runs.
 func (v *Volume) LiveOnly() bool { return strings.HasPrefix(v.Copy, LiveJobPrefix) }
 
 // VolumeFolders describes a volume with several folders. It has the real assignment, and Back.Volume only says to hold the volume. So a
-// host that was downgraded below MinLevel can't run the app or save the volume with only the first folder.
+// host that was downgraded to a release without folders can't run the app or save the volume with only the first folder.
 type VolumeFolders struct {
 	Paths  []string `json:"paths"` // in the container, besides Volume.Path
 	Volume Volume   `json:"volume"`

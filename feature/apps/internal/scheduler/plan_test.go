@@ -36,7 +36,6 @@ type world struct {
 	lent     map[string]*lentMachine        // hosts that report for themselves
 	last     *plan
 
-	hostLevel    int  // of all services; 0: that of this build
 	processLevel *int // of all placements; nil: that of their hosts
 	version      int  // that all reports are about, as those of a place with a volume are
 }
@@ -81,7 +80,7 @@ func (w *world) pass(d time.Duration) {
 				continue
 			}
 			reports, last := map[string]hostapi.Place{}, w.contacts[id]
-			if last.Level = cmp.Or(w.hostLevel, hostapi.Level); w.earlier[id] {
+			if last.Level = hostapi.Level; w.earlier[id] {
 				last.Level = hostapi.MinLevel - 1
 			}
 			last.Terms = hostapi.Terms{}

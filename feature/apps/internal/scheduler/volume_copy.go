@@ -3,7 +3,6 @@ package scheduler
 import (
 	"cmp"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/palisade/palisade/apphost/hostapi"
@@ -63,7 +62,7 @@ func (p *plan) copyFault(v *state.Volume, place *state.Placement) string {
 		return "the volume was saved, loaded or moved meanwhile"
 	case p.lostPlace(place):
 		return "its app host is lost"
-	case p.Contacts[place.Host].TooOld(), p.mayStopApp(place.Host, v.Copies.Job):
+	case p.Contacts[place.Host].TooOld():
 		return "its app host must be upgraded"
 	case p.timedOut(v.Copies.Job):
 		return tookTooLong
@@ -72,12 +71,6 @@ func (p *plan) copyFault(v *state.Volume, place *state.Placement) string {
 		return report.Fault
 	}
 	return ""
-}
-
-// mayStopApp reports whether a host is too old to know that a job must not stop its app.
-func (p *plan) mayStopApp(host string, job *state.VolumeJob) bool {
-	contact := p.Contacts[host]
-	return strings.HasPrefix(job.ID, hostapi.LiveJobPrefix) && !contact.Reported.IsZero() && contact.Level < hostapi.LiveJobLevel
 }
 
 func (p *plan) timeForCopy(c *state.VolumeCopies, place *state.Placement) bool {

@@ -205,15 +205,15 @@ func TestAStoppedAppsCopyIsRestoredWhileItsHostIsLost(t *testing.T) {
 	}
 }
 
-func TestAVolumeOfTheLastReleaseIsCopiedWithoutARestart(t *testing.T) {
+func TestACopyThatNobodyAskedForRestartsNoApp(t *testing.T) {
 	w := withVolume(t)
-	w.hostLevel = hostapi.LiveJobLevel - 1
+	w.earlier["a"] = true
 	w.app(func(a *state.App) { a.NoDailyCopy = false })
 	w.skip(0)
 	w.skip(2 * state.SaveTime)
 	w.wantCopyJob("on a host that may stop the app", false)
 	w.wantOverdue("must be upgraded")
-	w.hostLevel = hostapi.Level
+	w.earlier["a"] = false
 	w.skip(retryCopyAfter)
 	if told := w.volumeOn("a"); !told.LiveOnly() {
 		t.Errorf("the upgraded host is assigned %+v", told)
