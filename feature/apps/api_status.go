@@ -104,9 +104,6 @@ func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) ap
 		if !place.Front || !p.Runs(place) {
 			continue
 		}
-		if a.Sticky && a.Backs > 1 && p.LastReport(place).Level == 0 {
-			out.Reason = cmp.Or(out.Reason, "an entry host runs an earlier version of Palisade, which does not keep visitors with one replica")
-		}
 		for _, at := range p.Hosts[place.Host].Addresses() {
 			if !a.Worker {
 				out.Addresses = append(out.Addresses, "http://"+net.JoinHostPort(at.String(), strconv.Itoa(int(a.Listen)))+"/")
