@@ -9,40 +9,17 @@ import (
 	"github.com/palisade/palisade/apphost/placement"
 )
 
-// The process of a unit goes on when the service is upgraded, and that of a volume also outlives all updates of its app. So the service
-// can meet a process that any release before 0.10.0 has started. unit.talk replaces it when its app needs more than it can do.
+// minProcessLevel is the lowest hostapi.Level of a replica's process that can carry out all orders. A process goes on when the service is
+// upgraded, and that of a volume also outlives all updates of its app. So the service can meet an older one, and replaces it at once.
+const minProcessLevel = 4
 
-// filesLevel is the hostapi.Level from which a process mounts an app's files, and thaws the volume when it stops the app.
-const filesLevel = 4
-
-// graceLevel is the hostapi.Level from which the process of a back gives every app its stop timeout. An older process with a volume
-// would outlive all updates, so the service replaces it when its app has to stop anyway.
-const graceLevel = 3
-
-// restartsWithVolume reports whether new orders stop an app that has a volume.
-func restartsWithVolume(running, next *placement.Replica) bool {
-	if running == nil || next == nil || running.Volume == nil {
-		return false
-	}
-	return running.Idle != next.Idle || running.Version != next.Version
-}
-
-// stopApp gives an app its stop timeout, without the help of the unit's process.
+// stopApp gives an app its stop timeout, which a process below minProcessLevel may not do.
 func (u *unit) stopApp(ctx context.Context, b *placement.Replica) {
 	const defaultSeconds = 30
 	ctx, cancel := context.WithTimeout(ctx, time.Duration(cmp.Or(b.StopTimeout, defaultSeconds))*time.Second)
 	defer cancel()
-	container.Signal(ctx, b.ID, placement.ContainerDir(u.dir), b.Config.Stop)
-}
-
-// volumeLevel is the hostapi.Level from which the process of a back grows its volume and mounts several folders.
-const volumeLevel = 2
-
-// needsVolumeLevel reports whether a process from before an upgrade of the host must be replaced. That of a volume outlives all updates.
-func (u *unit) needsVolumeLevel(b *placement.Replica) bool {
-	if b == nil || b.Volume == nil {
-		return false
+	if b.Volume != nil {
+		container.Volume(u.dir).Thaw() // or the app could not save its data
 	}
-	use, _ := container.Volume(u.dir).Usage()
-	return b.Folders != nil || use.Size < b.Volume.Size
+	container.Signal(ctx, b.ID, placement.ContainerDir(u.dir), b.Config.Stop)
 }

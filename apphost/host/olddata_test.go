@@ -3,16 +3,35 @@ package host
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"net"
-	"path/filepath"
 	"testing"
 
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/apphost/placement"
 )
 
-func TestAnOldProcessStopsAnAppWithFilesAndIsReplaced(t *testing.T) {
+func TestOnlyAnOldProcessOfAReplicaIsReplaced(t *testing.T) {
+	replica := placement.Orders{Back: &placement.Replica{Back: hostapi.Back{ID: "p1"}}}
+	for name, c := range map[string]struct {
+		orders   placement.Orders
+		level    int
+		replaced bool
+	}{
+		"an old replica": {replica, minProcessLevel - 1, true},
+		"a newer one":    {replica, minProcessLevel, false},
+		"old proxies":    {placement.Orders{}, minProcessLevel - 1, false},
+	} {
+		t.Run(name, func(t *testing.T) {
+			if got := secondOrders(t, c.orders, c.level); got.Stop != c.replaced {
+				t.Errorf("after its report, the process gets %+v", got)
+			}
+		})
+	}
+}
+
+// secondOrders plays a process that reports a level after its first orders. If the service sends nothing by itself, it is woken.
+func secondOrders(t *testing.T, orders placement.Orders, level int) (second placement.Orders) {
+	t.Helper()
 	t.Chdir(t.TempDir()) // a socket's path must be short
 	process, err := net.Listen("unix", placement.Socket)
 	if err != nil {
@@ -20,10 +39,13 @@ func TestAnOldProcessStopsAnAppWithFilesAndIsReplaced(t *testing.T) {
 	}
 	defer process.Close()
 	u := newUnit(".", nil)
-	u.failed, u.report = func(error) {}, func([]hostapi.Place) {}
-	u.prepare = func(context.Context) (placement.Orders, error) {
-		return placement.Orders{Back: &placement.Replica{Back: hostapi.Back{ID: "p1"}, Contents: map[string][]byte{"/conf": nil}}}, nil
+	u.failed = func(error) {}
+	u.report = func(places []hostapi.Place) {
+		if len(places) == 0 {
+			u.wake()
+		}
 	}
+	u.prepare = func(context.Context) (placement.Orders, error) { return orders, nil }
 	ctx, stop := context.WithCancel(t.Context())
 	go u.run(ctx)
 	defer func() { stop(); <-u.done }()
@@ -32,49 +54,14 @@ func TestAnOldProcessStopsAnAppWithFilesAndIsReplaced(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer c.Close()
-	var first, second placement.Orders
-	from := json.NewDecoder(c)
-	if err := from.Decode(&first); err != nil || first.Back.Idle == "" {
-		t.Fatalf("the process would run the app without its files: %+v, %v", first.Back, err)
-	}
-	_ = json.NewEncoder(c).Encode([]hostapi.Place{{ID: "p1", Level: filesLevel - 1, State: hostapi.Paused}})
-	if err := from.Decode(&second); err != nil || !second.Stop {
-		t.Errorf("after the app has stopped, the process gets %+v, %v", second, err)
-	}
-}
-
-func TestAnOldProcessIsReplacedForAnUpdateWhoseDownloadFailedOnce(t *testing.T) {
-	t.Chdir(t.TempDir()) // a socket's path must be short
-	u := newUnit(".", nil)
-	process, err := net.Listen("unix", filepath.Join(u.dir, placement.Socket))
-	if err != nil {
+	from, to := json.NewDecoder(c), json.NewEncoder(c)
+	if err := from.Decode(new(placement.Orders)); err != nil {
 		t.Fatal(err)
 	}
-	defer process.Close()
-	attempts := 0
-	u.failed, u.report = func(error) {}, func([]hostapi.Place) { u.wake() }
-	u.prepare = func(context.Context) (placement.Orders, error) {
-		attempts++
-		if attempts == 2 {
-			return placement.Orders{}, errors.New("the download broke")
-		}
-		return placement.Orders{Back: &placement.Replica{Back: hostapi.Back{ID: "p1", Version: attempts, Volume: &hostapi.Volume{}}}}, nil
+	_ = to.Encode([]hostapi.Place{{ID: "p1", Level: level}}) // after an error, Decode fails too
+	_ = to.Encode([]hostapi.Place{})
+	if err := from.Decode(&second); err != nil {
+		t.Fatal(err)
 	}
-	ctx, stop := context.WithCancel(t.Context())
-	go u.run(ctx)
-	defer func() { stop(); <-u.done }()
-	for _, wantStop := range []bool{false, true} {
-		c, err := process.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
-		t.Cleanup(func() { _ = c.Close() })
-		var orders placement.Orders
-		if err := json.NewDecoder(c).Decode(&orders); err != nil || orders.Stop != wantStop {
-			t.Fatalf("the process gets %+v, %v; want Stop %t", orders, err, wantStop)
-		}
-		if !wantStop {
-			_ = json.NewEncoder(c).Encode([]hostapi.Place{{ID: "p1", Level: graceLevel - 1}})
-		}
-	}
+	return second
 }

@@ -9,11 +9,9 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"sync/atomic"
 	"syscall"
 	"time"
 
-	"github.com/palisade/palisade/apphost/container"
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/apphost/placement"
 	"github.com/palisade/palisade/internal/util/loop"
@@ -36,10 +34,6 @@ type unit struct {
 	done    chan struct{}   // closed when run has returned
 	stop    context.Context //nolint:containedctx // ends when end is called
 	end     func()          // tells the process to stop, after which run returns
-
-	// These outlive a connection to the process, which ends whenever prepare fails.
-	running    *placement.Replica // of the last orders that were sent
-	killsEarly atomic.Bool        // the process is older than graceLevel
 }
 
 // prepareError is a failure of unit.prepare.
@@ -101,14 +95,14 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 		return true, nil // it does not run
 	}
 	if err != nil {
-		u.killsEarly.Store(false)
 		c, err = u.start(ctx)
 	}
 	if err != nil {
 		return false, err
 	}
 	defer c.Close()
-	gone, outdated, refusesFiles := make(chan struct{}), make(chan struct{}, 1), make(chan struct{}, 1)
+	gone, outdated := make(chan struct{}), make(chan struct{}, 1)
+	isReplica := orders.Back != nil // a new process for the proxies would interrupt all apps of the entry host
 	go func() {
 		defer close(gone)
 		d := json.NewDecoder(c)
@@ -117,29 +111,17 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 			if d.Decode(&places) != nil {
 				return // the process has ended, or this connection
 			}
-			u.killsEarly.Store(len(places) > 0 && places[0].Level < graceLevel)
 			u.report(places)
-			if len(places) > 0 && places[0].Level < volumeLevel {
+			if isReplica && len(places) > 0 && places[0].Level < minProcessLevel {
 				loop.Wake(outdated)
-			}
-			if len(places) > 0 && places[0].Level < filesLevel && places[0].State == hostapi.Paused {
-				loop.Wake(refusesFiles)
 			}
 		}
 	}()
 	to, replace := json.NewEncoder(c), false
 	for {
-		if restartsWithVolume(u.running, orders.Back) {
-			container.Volume(u.dir).Thaw() // a process below filesLevel does not, and its app could not save its data
-		}
-		if u.killsEarly.Load() && restartsWithVolume(u.running, orders.Back) {
-			u.stopApp(ctx, u.running)
-			orders, replace = placement.Orders{Stop: true}, true
-		}
-		if err := to.Encode(orders.ForAnyProcess()); err != nil {
+		if err := to.Encode(orders); err != nil {
 			return false, fmt.Errorf("the app's process has ended: %w", err)
 		}
-		u.running = orders.Back
 		if orders.Stop {
 			select {
 			case <-gone:
@@ -148,19 +130,13 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 				return false, nil
 			}
 		}
-		var tooOld <-chan struct{}
-		if u.needsVolumeLevel(orders.Back) {
-			tooOld = outdated
-		}
-		if orders.Back != nil && len(orders.Back.Contents) > 0 { // an older process first stops its app, see ForAnyProcess
-			tooOld = refusesFiles
-		}
 		select {
 		case <-gone:
 			return false, errors.New("the app's process has ended unexpectedly and is started again")
 		case <-ctx.Done():
 			return false, nil
-		case <-tooOld:
+		case <-outdated:
+			u.stopApp(ctx, orders.Back)
 			orders, replace = placement.Orders{Stop: true}, true
 		case <-u.woken:
 			if orders, err = u.orders(ctx); err != nil {

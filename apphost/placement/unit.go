@@ -26,7 +26,7 @@ import (
 type Orders struct {
 	Back   *Replica `json:"back,omitempty"`
 	Fronts []Proxy  `json:"fronts,omitempty"`
-	// BackWithFiles replaces Back, see ForAnyProcess.
+	// BackWithFiles replaces Back. Only a service of 0.11.0 sends it, which this process meets after a downgrade.
 	BackWithFiles *Replica `json:"back_with_files,omitempty"`
 	// Certificates and Thumbprint are for the domains of all fronts.
 	Certificates []entryhost.Certificate `json:"certificates,omitempty"`
