@@ -131,9 +131,6 @@ final class PalisadeModule
             [$services, $result] = $this->reporter($this->config)->all(false);
             $this->logResult($result);
             $services = self::withMatch($services, $result);
-            if (!empty($this->config['address_token'])) {
-                $this->say(self::unusedToken($result));
-            }
             $this->attempt('to compare the traffic quotas', fn () => $this->setQuotas($this->config, $services, true));
             if ($this->config['send_contacts'] && method_exists($this->system, 'clients')) {
                 $this->attempt('to send contact data', fn () => $this->sendContacts($services));
@@ -207,14 +204,6 @@ final class PalisadeModule
         }
 
         return $services;
-    }
-
-    /** Says what to do about a token in config.php that can block and unblock anything, and is no longer used. */
-    private static function unusedToken(array $result): string
-    {
-        $trust = empty($result['trusts_addresses']) ? ' For the suspension page, run: palisade billing trust-addresses NAME' : '';
-
-        return "\"address_token\" has no effect: remove it from config.php, and delete that token.$trust";
     }
 
     /** Prints the addresses that a cron job would report. */
@@ -327,9 +316,6 @@ final class PalisadeModule
             echo 'refused: ', self::printable($problem), "\n";
         }
         $this->printAddresses($services, $would);
-        if (!empty($this->config['address_token'])) {
-            echo self::unusedToken($would), "\n";
-        }
         if ($setOwners) {
             $this->printOwners(self::withMatch($services, $would), $would);
         } else {

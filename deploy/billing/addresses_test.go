@@ -199,17 +199,3 @@ func TestTrustedNamesGiveOwnersAndAddresses(t *testing.T) {
 	wantDeclared(t, f, "vm-2", "7[]") // its name is ambiguous now
 	wantDeclared(t, f, "vm-3", "[]")
 }
-
-func TestALeftoverAddressTokenStopsNoPayment(t *testing.T) {
-	t.Parallel()
-	f, server := newSeller(t)
-	s := newAddressShop(t, f, server)
-	s.configure(`'address_token' => 'no longer used'`)
-	s.run("create vm-1 ip=203.0.113.1", "")
-	s.run("suspend vm-1", "")
-	s.run("edit vm-1 status=Active", "")
-	s.run("cron", "palisade billing trust-addresses")
-	wantBlocked(t, f, "")
-	wantDeclared(t, f, "vm-1", "42[]")
-	s.check(`"address_token" has no effect`)
-}
