@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"path/filepath"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -22,6 +23,7 @@ import (
 	"github.com/palisade/palisade/internal/state/retention"
 	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/test/fixtures"
 )
 
 // TestStuckServicesOfRelease08Recover repeats billing's last report on that release's data. fixtures/make.sh has each VM's story.
@@ -29,10 +31,11 @@ import (
 //test:upgrade it opens the data of earlier releases
 func TestStuckServicesOfRelease08Recover(t *testing.T) {
 	var release releaseAnswers
-	readFixtureJSON(t, "fixtures/0.8/want-answers.json", &release)
+	dir := fixtures.Unpack(t, "0.8")
+	readFixtureJSON(t, filepath.Join(dir, "want-answers.json"), &release)
 	synctest.Test(t, func(t *testing.T) {
 		time.Sleep(time.Until(release.Time.Add(3 * time.Hour))) // virtual
-		store, _ := openFixtureData(t, "fixtures/0.8")
+		store, _ := openFixtureData(t, dir)
 		f := fixtureFleet{Fleet: apitest.New(t, "node-2"), store: store}
 		topic, answer := syncstate.AskPlatformOwners.By(func(context.Context, []string) *[]string { return &[]string{} })
 		f.Peers["node-2"].Answers = map[string]fsm.Answerer{topic: answer}

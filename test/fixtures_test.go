@@ -40,6 +40,7 @@ import (
 	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
+	"github.com/palisade/palisade/test/fixtures"
 )
 
 // TestDataOfEveryRelease opens the data directories that nodes with earlier builds have written (see fixtures/make.sh). The log must lead
@@ -47,11 +48,7 @@ import (
 //
 //test:smoke it needs no fleet
 func TestDataOfEveryRelease(t *testing.T) {
-	wants, err := filepath.Glob("fixtures/*/want.json")
-	if err != nil || len(wants) == 0 {
-		t.Fatalf("there are no fixtures: %v", err)
-	}
-	for _, file := range wants {
+	for _, file := range fixtures.Glob(t, "want.json") {
 		t.Run(filepath.Base(filepath.Dir(file)), func(t *testing.T) {
 			var want struct {
 				Index uint64 `json:"index"`
@@ -95,11 +92,7 @@ func TestDataOfEveryRelease(t *testing.T) {
 //
 //test:upgrade it opens the data of earlier releases
 func TestAnswersOfEveryRelease(t *testing.T) {
-	files, err := filepath.Glob("fixtures/*/want-answers.json")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("there are no fixtures with answers: %v", err)
-	}
-	for _, file := range files {
+	for _, file := range fixtures.Glob(t, "want-answers.json") {
 		dir := filepath.Dir(file)
 		want := releaseAnswers{fixture: filepath.Base(dir)}
 		readFixtureJSON(t, file, &want)
@@ -139,7 +132,7 @@ func TestAnswersOfEveryRelease(t *testing.T) {
 //
 //test:smoke it needs no fleet
 func TestExceptionsOfRelease06BecomeExemptions(t *testing.T) {
-	store, _ := openFixtureData(t, "fixtures/0.6")
+	store, _ := openFixtureData(t, fixtures.Unpack(t, "0.6"))
 	before := store.View()
 	finish, err := fsmtest.Marshal(fsm.Command{Time: before.Time(), Op: fsm.FinishUpgrade{Format: fsm.Format}})
 	if err != nil {

@@ -27,6 +27,7 @@ import (
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/util/files"
+	"github.com/palisade/palisade/test/fixtures"
 	"github.com/palisade/palisade/test/rig"
 )
 
@@ -198,15 +199,17 @@ func (l *lab) keepsAndLiftsBlocks(t *testing.T) {
 //test:upgrade it opens the data of earlier releases
 func TestSlowAnAgentRunsOnOldData(t *testing.T) {
 	t.Parallel()
-	agentRunsOn(t, "fixtures/format-1/fleet.age", "fixtures/format-5/fleet.age", "fixtures/0.10/fleet.age")
+	var backups []string
+	for _, name := range []string{"format-1", "format-5", "0.10"} {
+		backups = append(backups, filepath.Join(fixtures.Unpack(t, name), "fleet.age"))
+	}
+	agentRunsOn(t, backups...)
 }
 
 //test:long it restores each fixture, and starts an agent on it
 func TestSlowAnAgentRunsOnEveryRelease(t *testing.T) {
 	t.Parallel()
-	backups, err := filepath.Glob("fixtures/*/fleet.age")
-	check(t, err, errorUnless(len(backups) > 0, "there are no fixtures"))
-	agentRunsOn(t, backups...)
+	agentRunsOn(t, fixtures.Glob(t, "fleet.age")...)
 }
 
 // agentRunsOn restores the backup of each fixture over its data directory. An agent on the result must report a VM, block it and unblock
@@ -218,8 +221,6 @@ func agentRunsOn(t *testing.T, backups ...string) {
 	check(t, os.WriteFile(config, []byte(strings.Replace(read(t, config), `id = "node-1"`, `id = "restored"`, 1)), 0o600),
 		os.WriteFile(passphrase, []byte(fixturePassphrase), 0o600))
 	for _, backup := range backups {
-		backup, err := filepath.Abs(backup)
-		check(t, err)
 		t.Run(filepath.Base(filepath.Dir(backup)), func(t *testing.T) {
 			l.inside(t, "node-1", "nft", "flush", "ruleset")
 			inventory := filepath.Join(l.Dir(), "node-1", "vms.d", "new-vm.json")

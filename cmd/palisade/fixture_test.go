@@ -17,15 +17,12 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/testnet"
+	"github.com/palisade/palisade/test/fixtures"
 )
 
 // TestFeaturesReadTheObjectsOfARelease: the state hash proves that the objects are unchanged, but not that features still understand them.
 func TestFeaturesReadTheObjectsOfARelease(t *testing.T) {
-	data := t.TempDir()
-	if err := os.CopyFS(data, os.DirFS("../../test/fixtures/0.3/data/raft")); err != nil {
-		t.Fatal(err)
-	}
-	store, err := cluster.ReadOffline(data, slog.New(slog.DiscardHandler))
+	store, err := cluster.ReadOffline(filepath.Join(fixtures.Unpack(t, "0.3"), "data", "raft"), slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -63,12 +60,8 @@ func TestFeaturesReadTheObjectsOfARelease(t *testing.T) {
 // TestBootLoadsTheRestrictionsOfEveryRelease: a node may boot after its package was upgraded, before the new agent has saved anything.
 func TestBootLoadsTheRestrictionsOfEveryRelease(t *testing.T) {
 	const restricted, bystander = "52:54:00:5a:00:03", "52:54:00:5a:00:01" // guest3 and guest1 in test/fixtures/make.sh
-	files, err := filepath.Glob("../../test/fixtures/*/data/boot/restriction-*")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no fixture has saved restrictions: %v", err)
-	}
-	bootDirs := map[string]string{} // by release
-	for _, file := range files {
+	bootDirs := map[string]string{}                                        // by release
+	for _, file := range fixtures.Glob(t, "data/boot/restriction-*") {
 		bootDirs[filepath.Base(filepath.Join(file, "../../.."))] = filepath.Dir(file)
 	}
 	for release, dir := range bootDirs {
@@ -92,7 +85,7 @@ func TestBootLoadsTheRestrictionsOfEveryRelease(t *testing.T) {
 					t.Errorf("%s names guest1, or an interface from before the boot:\n%s", table, rules)
 				}
 			}
-			if release == "format-18" {
+			if release == "format-18" || release == "0.11" {
 				rules := ns.Run("nft", "list", "table", "bridge", "palisade_peers")
 				if !strings.Contains(rules, "ip saddr 198.18.20.7") || !strings.Contains(rules, restricted) ||
 					!strings.Contains(rules, "198.18.22.0") {

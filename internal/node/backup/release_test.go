@@ -8,17 +8,15 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/palisade/palisade/test/fixtures"
 )
 
 // TestSlowBackupsOfEveryRelease reads the backup of each release (see test/fixtures/make.sh), and compares its state with that of the
 // release.
 func TestSlowBackupsOfEveryRelease(t *testing.T) {
 	const passphrase = "palisade test fixture"
-	files, err := filepath.Glob("../../../test/fixtures/*/fleet.age")
-	if err != nil || len(files) == 0 {
-		t.Fatalf("no backups in the fixtures: %v", err)
-	}
-	for _, file := range files {
+	for _, file := range fixtures.Glob(t, "fleet.age") {
 		dir := filepath.Dir(file)
 		t.Run(filepath.Base(dir), func(t *testing.T) {
 			text, err := os.ReadFile(filepath.Join(dir, "want-backup.json"))
