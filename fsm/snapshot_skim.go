@@ -7,7 +7,7 @@ import (
 )
 
 // The state keeps results and events encoded, so Reload needs only the fields by which they are found and ordered. The numbers in this file
-// are those of the tags in records.go.
+// are those of the tags in snapshot_records.go.
 
 // skimmer is a record of which Reload decodes only a part.
 type skimmer interface {
