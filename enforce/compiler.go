@@ -237,7 +237,7 @@ func sameMAC(a, b fsm.MAC) bool { return a == b }
 func redirectedAround(v *fsm.View, l Local, vm *fsm.VM) iter.Seq[fsm.Target] {
 	return func(yield func(fsm.Target) bool) {
 		of := func(b *fsm.Block) bool { return b.Kind == fsm.Redirect && b.Target.Prefix.IsValid() }
-		for _, b := range v.Holding(vm) {
+		for _, b := range v.ApplyingTo(vm) {
 			if of(b) && !yield(b.Target) {
 				return
 			}
@@ -410,7 +410,7 @@ func (c *Compiler) Needed(id string, nics []fsm.NIC) (elements []Element, lists 
 	if vm.Owner != "" {
 		elements = append(elements, c.parts[part{target: fsm.Target{Account: vm.Owner}, vm: id}]...)
 	}
-	for _, b := range c.view.Holding(&vm) {
+	for _, b := range c.view.ApplyingTo(&vm) {
 		if b.Target.Prefix.IsValid() {
 			elements = append(elements, c.expand(part{target: b.Target})...)
 		}

@@ -120,8 +120,8 @@ func (m *unblockModel) check(vm int) {
 	for _, e := range r.Effects {
 		got = append(got, e.Block.ID)
 	}
-	if !slices.Equal(got, want) || view.HoldCounts()[vms[0].ID] != len(want) {
-		m.t.Fatalf("%s is blocked by %v, want %v; counts %v", address, got, want, view.HoldCounts())
+	if !slices.Equal(got, want) || view.BlockCounts()[vms[0].ID] != len(want) {
+		m.t.Fatalf("%s is blocked by %v, want %v; counts %v", address, got, want, view.BlockCounts())
 	}
 	byBlocks := slices.ContainsFunc(slices.Collect(m.compiler.Elements()), func(e Element) bool { return e.Prefix.Overlaps(address) })
 	byLists := false

@@ -51,7 +51,7 @@ func Explain(v *fsm.View, l Local, p fsm.Packet) fsm.Explanation {
 				out.Verdict = fsm.VerdictUnknown
 			}
 		}
-		out.Holds = append(out.Holds, h.ExplainedHold)
+		out.Holds = append(out.Holds, h.ExplainedBlock)
 	}
 	if out.Verdict != fsm.VerdictPass {
 		return out
@@ -79,7 +79,7 @@ type explainer struct {
 
 // explained is a block and its effect on the packet.
 type explained struct {
-	fsm.ExplainedHold
+	fsm.ExplainedBlock
 	target  fsm.Target
 	verdict fsm.Verdict
 	why     string
@@ -158,7 +158,7 @@ func (e *explainer) end(addr netip.Addr, d fsm.Direction) {
 			}
 		}
 	}
-	for b := range e.view.HeldLists() {
+	for b := range e.view.OpenOnLists() {
 		if _, set, ok := e.view.List(b.Target.List); ok {
 			if p, ok := set.Covering(single); ok && !b.Excepts(fsm.Target{Prefix: single}) {
 				e.add(b, d, p.String()+" in list "+b.Target.List)
@@ -316,7 +316,7 @@ func (e *explainer) add(b *fsm.Block, d fsm.Direction, by string) {
 		kind = fsm.Drop
 	}
 	h := explained{
-		ExplainedHold: fsm.ExplainedHold{
+		ExplainedBlock: fsm.ExplainedBlock{
 			Block: b.ID, Kind: kind, Direction: d, By: by, Treats: true, Started: b.State == fsm.BlockPending, Since: b.Since(),
 		},
 		target: b.Target, only: e.only,

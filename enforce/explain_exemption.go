@@ -12,7 +12,7 @@ import (
 // sayExemptions names the blocks that would apply to one end of the packet, but are paused or leave that end out.
 func (e *explainer) sayExemptions(single netip.Prefix, d fsm.Direction) {
 	blocks, exemptions := e.view.OpenOnAddresses(single), e.view.ExemptionsAt(single)
-	for b := range e.view.HeldLists() {
+	for b := range e.view.OpenOnLists() {
 		if _, set, _ := e.view.List(b.Target.List); set.Overlaps(single) {
 			blocks = append(blocks, b)
 		}

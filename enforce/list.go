@@ -65,7 +65,7 @@ func (l Local) TouchesLists(v *fsm.View, o Local) bool {
 // CompileLists returns the prefixes that a node must drop because of blocked lists, for the state v.
 func CompileLists(v *fsm.View, l Local) *Lists {
 	c := &Lists{index: v.Index()}
-	for b := range v.HeldLists() {
+	for b := range v.OpenOnLists() {
 		_, set, ok := v.List(b.Target.List)
 		if !ok || !l.inForce(b) {
 			continue

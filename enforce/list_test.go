@@ -51,7 +51,7 @@ func slowElements(v *fsm.View, l Local) map[ListElement]bool {
 		newOnly bool
 	}
 	directions := map[use]fsm.Direction{}
-	for b := range v.HeldLists() {
+	for b := range v.OpenOnLists() {
 		u := use{b.Target.List, b.NewOnly}
 		switch d, ok := directions[u]; {
 		case b.NewOnly:
@@ -116,7 +116,7 @@ func TestListsAgainstModel(t *testing.T) {
 				f.do(t, fsm.AddBlock{Target: fsm.Target{List: name.Draw(t, "name")}, Terms: fsm.Terms{Direction: d, NewOnly: newOnly}, Force: true})
 			},
 			"lift": func(t *rapid.T) {
-				if ids := slices.Collect(f.store.View().HeldLists()); len(ids) > 0 {
+				if ids := slices.Collect(f.store.View().OpenOnLists()); len(ids) > 0 {
 					f.do(t, fsm.LiftBlock{ID: rapid.SampledFrom(ids).Draw(t, "block").ID})
 				}
 			},

@@ -106,12 +106,12 @@ type auditLines struct {
 	lines []archived // append-only and shared, see state
 	bytes int        // of lines
 	// kept is how many of the newest lines are part of the replicated state, and keptBytes is their size. Older lines are only in memory until
-	// this node's disk has them, see Store.HoldAudit.
+	// this node's disk has them, see Store.KeepAudit.
 	kept, keptBytes int
 }
 
-// maxHeldAuditBytes limits the lines that wait in memory while the disk can't be written.
-const maxHeldAuditBytes = 256 << 20
+// maxKeptAuditBytes limits the lines that wait in memory while the disk can't be written.
+const maxKeptAuditBytes = 256 << 20
 
 // add appends a line. It forgets the oldest lines beyond limit, except for those after the number held, which this node's disk may not have
 // yet.
@@ -125,7 +125,7 @@ func (l *auditLines) add(line archived, head AuditChain, limit int, held uint64)
 		l.keptBytes -= int(l.lines[len(l.lines)-l.kept].n)
 		l.kept--
 	}
-	for len(l.lines) > l.kept && (l.first() <= held || l.bytes > maxHeldAuditBytes) {
+	for len(l.lines) > l.kept && (l.first() <= held || l.bytes > maxKeptAuditBytes) {
 		l.bytes -= int(l.lines[0].n)
 		l.lines = l.lines[1:]
 	}
@@ -136,12 +136,12 @@ func (l *auditLines) first() uint64 { return l.head.Seq - uint64(len(l.lines)) +
 // replicated returns the lines that are part of the replicated state.
 func (l *auditLines) replicated() []archived { return l.lines[len(l.lines)-l.kept:] }
 
-// holdsNothing is the value of Store.held until HoldAudit is called.
-const holdsNothing = 1<<64 - 1
+// keepsNothing is the value of Store.held until KeepAudit is called.
+const keepsNothing = 1<<64 - 1
 
-// HoldAudit keeps the audit lines after a number in memory until the next call, because this node's disk does not have them yet. Lines
+// KeepAudit keeps the audit lines after a number in memory until the next call, because this node's disk does not have them yet. Lines
 // beyond RetainedAudit are not part of the replicated state. It may be called at any time, from any goroutine.
-func (s *Store) HoldAudit(after uint64) { s.held.Store(after) }
+func (s *Store) KeepAudit(after uint64) { s.held.Store(after) }
 
 func (b *rebuild) audit() error {
 	var m auditLine

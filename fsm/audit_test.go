@@ -335,7 +335,7 @@ func TestTheStateKeepsTheNewestOfTheAudit(t *testing.T) {
 func TestLinesAreHeldUntilTheyAreWritten(t *testing.T) {
 	l := limits{results: 1, items: 4, over: 1, events: 1, audits: 3}
 	slow, quick := newStore(l), newStore(l)
-	slow.HoldAudit(0)
+	slow.KeepAudit(0)
 	log := newLog(slow, quick)
 	put := func(n int) {
 		for i := range n {
@@ -353,7 +353,7 @@ func TestLinesAreHeldUntilTheyAreWritten(t *testing.T) {
 	if a, b := snapshot(t, slow.View()), snapshot(t, quick.View()); !bytes.Equal(a, b) {
 		t.Error("what is held for a disk is in the snapshot")
 	}
-	slow.HoldAudit(8)
+	slow.KeepAudit(8)
 	put(1)
 	if lines, complete := held(8); lines != 3 || !complete {
 		t.Errorf("%d lines after 8, complete %v; want 3", lines, complete)

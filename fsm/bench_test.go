@@ -107,7 +107,7 @@ func BenchmarkHolding(b *testing.B) {
 	vm, _ := v.VM("vm-00000500")
 	b.ReportAllocs()
 	for b.Loop() {
-		if len(v.Holding(vm)) == 0 {
+		if len(v.ApplyingTo(vm)) == 0 {
 			b.Fatal("not held")
 		}
 	}

@@ -106,7 +106,7 @@ func (v *View) impact(t Target, vms iter.Seq[*VM], more []*Block) (i Impact) {
 			}
 		}
 		if len(overlaps) < mostImpact {
-			for _, b := range v.Holding(vm) {
+			for _, b := range v.ApplyingTo(vm) {
 				overlaps[b.ID] = b
 			}
 		}
@@ -133,7 +133,7 @@ func (v *View) overlapping(p netip.Prefix) (list []*Block) {
 			}
 		}
 	}
-	for b := range v.HeldLists() {
+	for b := range v.OpenOnLists() {
 		if v.reaches(b, p) {
 			list = append(list, b)
 		}

@@ -48,7 +48,7 @@ func TestBlocksAreIndependent(t *testing.T) {
 	log.ok(t, LiftBlock{ID: "b1"})
 	log.refused(t, LiftBlock{ID: "b1"}, CodeConflict, "id")
 	vm, _ := s.View().VM("v1")
-	if got := ids(s.View().Holding(vm)); !slices.Equal(got, []string{"b2", "b3"}) {
+	if got := ids(s.View().ApplyingTo(vm)); !slices.Equal(got, []string{"b2", "b3"}) {
 		t.Errorf("v1 is held by %v", got)
 	}
 }
@@ -63,7 +63,7 @@ func TestBlockFollowsTheIDNotTheName(t *testing.T) {
 	log.ok(t, DeclareVM{ID: "v1", Name: "old"})
 	log.ok(t, DeclareVM{ID: "v2", Name: "web"})
 	vm, _ := s.View().VM("v1")
-	if got := ids(s.View().Holding(vm)); !slices.Equal(got, []string{"b1"}) {
+	if got := ids(s.View().ApplyingTo(vm)); !slices.Equal(got, []string{"b1"}) {
 		t.Errorf("v1 is held by %v", got)
 	}
 	// A text that is the id of one VM and the name of another stands for the id.
@@ -188,7 +188,7 @@ func TestHolding(t *testing.T) {
 	log.ok(t, onVM("v1"))
 	log.ok(t, onPrefix("203.0.113.5/32")) // a second block on this address
 	want := []string{"b1", "b2", "b3", "b4", "b5", "b6", "b7", "b8", "b9", "b14", "b15"}
-	if got := ids(s.View().Holding(vm)); !slices.Equal(got, want) {
+	if got := ids(s.View().ApplyingTo(vm)); !slices.Equal(got, want) {
 		t.Errorf("held by %v, want %v", got, want)
 	}
 }

@@ -83,8 +83,8 @@ func TestABlockWithPeersRestrictsNobody(t *testing.T) {
 	d := newDesk(t, Format)
 	d.must(keepOut(Target{ToVM: "web"}), keepOut(Target{ToAccount: "ann"}), PutProtected{VM: "web"}, DeleteProtected{VM: "web"})
 	web, _ := d.View().VM("web")
-	if r := d.View().Restriction(web); r.Level != Unrestricted || len(d.View().HoldCounts()) > 0 {
-		t.Errorf("the VM has the restriction %+v, and %v are blocked", r, d.View().HoldCounts())
+	if r := d.View().Restriction(web); r.Level != Unrestricted || len(d.View().BlockCounts()) > 0 {
+		t.Errorf("the VM has the restriction %+v, and %v are blocked", r, d.View().BlockCounts())
 	}
 	if res := d.do("user:staff", LiftReason{Target: Target{VM: "web"}, Reason: ReasonManual}); res.Err == nil {
 		t.Errorf("a lift on the VM has found %+v", res.Items)

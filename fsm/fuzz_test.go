@@ -102,7 +102,7 @@ func FuzzRestore(f *testing.F) {
 			t.Fatal("the hash is not that of the objects")
 		}
 		for vm := range v.VMs("") {
-			v.Holding(vm)
+			v.ApplyingTo(vm)
 		}
 		v.ProtectedPrefixes()
 	})

@@ -106,13 +106,13 @@ func TestAListThatIsHeldStays(t *testing.T) {
 	b := log.ok(t, AddBlock{Target: Target{List: "feed"}, Terms: Terms{Direction: In}}).Block
 	log.refused(t, DeleteList{Name: "feed"}, CodeConflict, "name")
 	vm, _ := s.View().VM("v1")
-	if held := s.View().Holding(vm); len(held) != 1 || held[0].ID != b.ID {
+	if held := s.View().ApplyingTo(vm); len(held) != 1 || held[0].ID != b.ID {
 		t.Errorf("the VM on the list is held by %v", held)
 	}
 	if i, _ := s.View().Impact(Target{List: "feed"}); i.CountVMs != 1 {
 		t.Errorf("the list touches %d VMs, want 1", i.CountVMs)
 	}
-	if all := slices.Collect(s.View().HeldLists()); len(all) != 1 || all[0].ID != b.ID {
+	if all := slices.Collect(s.View().OpenOnLists()); len(all) != 1 || all[0].ID != b.ID {
 		t.Errorf("held lists: %v", all)
 	}
 	log.ok(t, LiftBlock{ID: b.ID})

@@ -69,7 +69,7 @@ func (op PutProtected) apply(a *applier) Result {
 	if refused != nil {
 		return Result{Err: refused}
 	}
-	if refused := a.checkUnheld(g); refused != nil {
+	if refused := a.checkUnblocked(g); refused != nil {
 		return Result{Err: refused}
 	}
 	old, known := table.Get(&a.guards, key)
@@ -105,8 +105,8 @@ func (a *applier) resolveProtected(prefix netip.Prefix, vm string, g *Protected)
 	return protectedKey(g), nil
 }
 
-// checkUnheld refuses to protect a target that is blocked, because that would end the block without anybody lifting it.
-func (a *applier) checkUnheld(g *Protected) *Error {
+// checkUnblocked refuses to protect a target that is blocked, because that would end the block without anybody lifting it.
+func (a *applier) checkUnblocked(g *Protected) *Error {
 	within := []netip.Prefix{g.Prefix}
 	field := "prefix"
 	if g.VM != "" {

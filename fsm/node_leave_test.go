@@ -49,7 +49,7 @@ func TestRetiredNodeLosesItsVMsAloud(t *testing.T) {
 	if lost := slices.Collect(s.View().Lost()); len(lost) != 3 || lost[0].Node != "n2" {
 		t.Errorf("lost: %+v", lost)
 	}
-	if vm, _ := s.View().VM("v1"); !slices.Contains(s.View().Holding(vm), held) {
+	if vm, _ := s.View().VM("v1"); !slices.Contains(s.View().ApplyingTo(vm), held) {
 		t.Error("a lost VM is not held any more")
 	}
 	all, _ := s.View().AuditSince(0)

@@ -10,7 +10,7 @@ import (
 
 func TestQuestionsGoThere(t *testing.T) {
 	want := Packet{Src: netip.MustParseAddr("192.0.2.1"), Protocol: 6, SrcPort: 65535, DstPort: 80} // the destination is not known
-	explained := &Explanation{Verdict: VerdictLimit, Why: "w", Guards: []string{"g"}, Holds: []ExplainedHold{{
+	explained := &Explanation{Verdict: VerdictLimit, Why: "w", Guards: []string{"g"}, Holds: []ExplainedBlock{{
 		Block: "b1", Kind: Limit, Direction: In, By: "x", Treats: true, Started: true, Since: time.Unix(1_700_000_002, 5).UTC(),
 		Packets: 1, Bytes: 1 << 63,
 	}}}

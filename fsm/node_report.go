@@ -156,13 +156,13 @@ type Explanation struct {
 	Verdict Verdict
 	Why     string // for people
 	// Holds has the blocks that match the packet, the strictest first. The first one with Treats decides.
-	Holds []ExplainedHold
+	Holds []ExplainedBlock
 	// Guards has the reasons why other blocks do not apply: each names the protected prefix or VM, and who protects it.
 	Guards []string
 }
 
-// ExplainedHold is one block that matches a packet.
-type ExplainedHold struct {
+// ExplainedBlock is one block that matches a packet.
+type ExplainedBlock struct {
 	Block     string
 	Kind      Kind      // as this node enforces it: Drop if its kernel does not support the kind
 	Direction Direction // of the packet, seen from the target: In or Out

@@ -18,7 +18,7 @@ type Entry struct {
 type Store struct {
 	current atomic.Value // a *View. With atomic.Pointer, each importing package would compile a wrapper for every method of View
 	halted  atomic.Pointer[UnsupportedError]
-	held    atomic.Uint64 // see HoldAudit
+	held    atomic.Uint64 // see KeepAudit
 	writer
 }
 
@@ -35,7 +35,7 @@ func NewStore() *Store { return newStore(defaultLimits()) }
 
 func newStore(l limits) *Store {
 	s := &Store{writer: writer{limits: l}}
-	s.held.Store(holdsNothing)
+	s.held.Store(keepsNothing)
 	s.current.Store(newView(newState(), 0))
 	return s
 }

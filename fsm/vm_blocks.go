@@ -12,24 +12,24 @@ import (
 	"github.com/palisade/palisade/fsm/internal/table"
 )
 
-// Holding returns the active blocks that drop packets of the VM, in the order of their creation. These are the blocks on the VM, on its
+// ApplyingTo returns the active blocks that drop packets of the VM, in the order of their creation. These are the blocks on the VM, on its
 // account, and on a list or prefix that overlaps one of its addresses. Blocks on another VM or its account count, too, if the two VMs share
 // an address that is dropped on this VM's node (see Exclusive). Protected addresses are ignored.
 //
 // The cost depends on the VM's addresses and the prefix lengths in use, not on the number of blocks.
-func (v *View) Holding(vm *VM) []*Block {
+func (v *View) ApplyingTo(vm *VM) []*Block {
 	var blocks []*Block
 	collect := func(b *Block) bool { blocks = append(blocks, b); return true }
 	all := v.freeAddresses(vm)
-	v.holdingVM(vm, collect)
+	v.activeOnVM(vm, collect)
 	for other := range v.sharing(vm, all) {
 		var on []*Block
-		v.holdingVM(other, func(b *Block) bool { on = append(on, b); return true })
+		v.activeOnVM(other, func(b *Block) bool { on = append(on, b); return true })
 		if len(on) > 0 && v.cuts(other, vm, all) {
 			blocks = append(blocks, on...)
 		}
 	}
-	for b := range table.Under(&v.active, heldListsKey()) {
+	for b := range table.Under(&v.active, listBlocksKey()) {
 		if v.reaches(b, all...) {
 			blocks = append(blocks, b)
 		}
@@ -51,8 +51,8 @@ func (v *View) Holding(vm *VM) []*Block {
 	return slices.Compact(blocks)
 }
 
-// holdingVM iterates over the active blocks on the VM itself and on its account.
-func (s *state) holdingVM(vm *VM, yield func(*Block) bool) {
+// activeOnVM iterates over the active blocks on the VM itself and on its account.
+func (s *state) activeOnVM(vm *VM, yield func(*Block) bool) {
 	table.Under(&s.active, targetKey(Target{VM: vm.ID}))(yield)
 	if vm.Owner != "" {
 		table.Under(&s.active, targetKey(Target{Account: vm.Owner}))(func(b *Block) bool { return b.Excepts(Target{VM: vm.ID}) || yield(b) })
@@ -121,9 +121,9 @@ func (s *state) freeAddresses(vm *VM) []netip.Prefix {
 	})
 }
 
-// HoldCounts returns the number of active blocks that Holding would return for each VM; VMs without any are absent. It walks the
-// active blocks once, which is faster than calling Holding for many VMs.
-func (v *View) HoldCounts() map[string]int {
+// BlockCounts returns the number of active blocks that ApplyingTo would return for each VM; VMs without any are absent. It walks the
+// active blocks once, which is faster than calling ApplyingTo for many VMs.
+func (v *View) BlockCounts() map[string]int {
 	counts := map[string]int{}
 	ours := sync.OnceValue(v.addressesOfVMs)
 	for b := range table.All(&v.active) {

@@ -22,9 +22,9 @@ func TestHoldCountsCountsWhatHoldingSays(t *testing.T) {
 	}
 	log.ok(t, LiftBlock{ID: "b9"})
 	v := s.View()
-	counts := v.HoldCounts()
+	counts := v.BlockCounts()
 	for vm := range v.VMs("") {
-		if got, want := counts[vm.ID], len(v.Holding(vm)); got != want {
+		if got, want := counts[vm.ID], len(v.ApplyingTo(vm)); got != want {
 			t.Errorf("%s is held by %d blocks, not %d", vm.ID, want, got)
 		}
 	}

@@ -31,7 +31,7 @@ func TestReasonsLiftOnlyThemselves(t *testing.T) {
 		t.Errorf("lifted %+v", got.Items)
 	}
 	vm, _ := s.View().VM("v1")
-	if ids := held(s.View().Holding(vm)); !slices.Equal(ids, []string{"b2", "b4"}) {
+	if ids := held(s.View().ApplyingTo(vm)); !slices.Equal(ids, []string{"b2", "b4"}) {
 		t.Errorf("v1 is blocked by %v, want b2 (on its account, for abuse) and b4 (on the VM itself)", ids)
 	}
 	log.refused(t, LiftReason{Target: Target{Account: "acct-42"}, Reason: ReasonUnpaid}, CodeNotFound, "reason")
@@ -45,7 +45,7 @@ func TestAnAccountHoldsItsVMs(t *testing.T) {
 	log.ok(t, AddBlock{Target: Target{Account: "a"}})
 	holds := func(id string) bool {
 		vm, _ := s.View().VM(id)
-		return len(s.View().Holding(vm)) > 0
+		return len(s.View().ApplyingTo(vm)) > 0
 	}
 	log.ok(t, DeclareVM{ID: "v1", Owner: "a"})
 	log.ok(t, DeclareVM{ID: "v2", Owner: "b"})
@@ -342,8 +342,8 @@ func TestProtectedAddressesAreNotHeld(t *testing.T) {
 			log.ok(t, PutProtected{Prefix: prefix(c.guard)})
 		}
 		v := s.View()
-		if got := held(v.Holding(v1)); !slices.Equal(got, c.want) || v.HoldCounts()["v1"] != len(c.want) {
-			t.Errorf("with the protected prefix %q it is held by %v, %d in all; want %v", c.guard, got, v.HoldCounts()["v1"], c.want)
+		if got := held(v.ApplyingTo(v1)); !slices.Equal(got, c.want) || v.BlockCounts()["v1"] != len(c.want) {
+			t.Errorf("with the protected prefix %q it is held by %v, %d in all; want %v", c.guard, got, v.BlockCounts()["v1"], c.want)
 		}
 	}
 }

@@ -95,7 +95,7 @@ func TestExplainNamesClosedPorts(t *testing.T) {
 				}
 				for _, b := range blocks {
 					drops := slices.ContainsFunc(b.Ports, matches) && !slices.ContainsFunc(c.exempt, matches)
-					answer.Holds = append(answer.Holds, fsm.ExplainedHold{Block: b.ID, Kind: fsm.Ports, Direction: fsm.Out, Treats: drops})
+					answer.Holds = append(answer.Holds, fsm.ExplainedBlock{Block: b.ID, Kind: fsm.Ports, Direction: fsm.Out, Treats: drops})
 					if drops {
 						answer.Verdict = fsm.VerdictDrop
 					}

@@ -27,7 +27,7 @@ func TestExplainAsksEveryNode(t *testing.T) {
 	f := newFleet(t, "n2", "n3", "n4")
 	f.Apply(fsm.AddBlock{Target: fsm.Target{Prefix: mustPrefix(t, "192.0.2.0/24")}, Reason: "abuse"})
 	since := time.Unix(1_700_000_000, 0).UTC()
-	f.Peers["n1"].Explains = &fsm.Explanation{Verdict: fsm.VerdictDrop, Why: "because", Holds: []fsm.ExplainedHold{
+	f.Peers["n1"].Explains = &fsm.Explanation{Verdict: fsm.VerdictDrop, Why: "because", Holds: []fsm.ExplainedBlock{
 		{Block: "b1", Kind: fsm.Drop, Direction: fsm.In, By: "192.0.2.0/24", Treats: true, Since: since, Packets: 3, Bytes: 300},
 		{Block: "b99", Kind: fsm.Ports, Direction: fsm.Out, By: "x", Started: true},
 	}}

@@ -175,7 +175,7 @@ func (d *Meter) update(ctx context.Context) {
 			d.track(v, e.Block.ID)
 		}
 	}
-	for b := range v.HeldLists() {
+	for b := range v.OpenOnLists() {
 		d.readList(b)
 	}
 	d.readNext(ctx, v, &d.regular, readBudget) // first, or a block that has woken up would be read again at once, and seem quiet

@@ -20,7 +20,7 @@ func openNICs(v *fsm.View, b *fsm.Block, here iter.Seq2[string, []fsm.NIC], loos
 				continue
 			}
 			vm, ok := v.VM(id)
-			if !ok || !slices.ContainsFunc(v.Holding(vm), func(held *fsm.Block) bool { return held.ID == b.ID }) {
+			if !ok || !slices.ContainsFunc(v.ApplyingTo(vm), func(held *fsm.Block) bool { return held.ID == b.ID }) {
 				break
 			}
 			if err := loose[n.Tap]; err != nil {
@@ -53,7 +53,7 @@ func appliesTo(v *fsm.View, b *fsm.Block, vm *fsm.VM) bool {
 		return b.State == fsm.BlockActive && slices.ContainsFunc(v.PeerBlocksOf(vm), isBlock)
 	}
 	_, protected := v.ProtectedVMs()[vm.ID]
-	return !protected && slices.ContainsFunc(v.Holding(vm), isBlock)
+	return !protected && slices.ContainsFunc(v.ApplyingTo(vm), isBlock)
 }
 
 // unidentified returns why a block can't be in force on this node: it is on a local VM without a known interface or address. Otherwise it

@@ -170,7 +170,7 @@ func TestAHintNeverTakesAnAddress(t *testing.T) {
 // held returns the blocks that cut off a VM.
 func (b *hintBed) held(id string) (ids []string) {
 	vm, _ := b.store.View().VM(id)
-	for _, held := range b.store.View().Holding(vm) {
+	for _, held := range b.store.View().ApplyingTo(vm) {
 		ids = append(ids, held.ID)
 	}
 	return ids

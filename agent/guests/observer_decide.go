@@ -146,7 +146,7 @@ func (o *Observer) reusedTap(tap string) bool {
 // its addresses, because a VM that migrates while it is off may start on the other node at any moment. The caller holds mu.
 func (o *Observer) missedLongEnough(view *fsm.View, vm *fsm.VM) bool {
 	after := o.removedAfter
-	if after > 0 && o.away() && len(view.Holding(vm)) > 0 {
+	if after > 0 && o.away() && len(view.ApplyingTo(vm)) > 0 {
 		after = heldRemovedAfter
 	}
 	since, missed := o.missing[vm.ID]

@@ -256,7 +256,7 @@ func TestABlockOfAnAccountInACodePageCutsItsVMAlone(t *testing.T) {
 	b.apply(fsm.AddBlock{Target: fsm.Target{Account: first.Owner}})
 	for id := range accounts {
 		vm, known := b.store.View().VM(id)
-		if held := known && len(b.store.View().Holding(vm)) > 0; !known || held != (id == "vm1") {
+		if held := known && len(b.store.View().ApplyingTo(vm)) > 0; !known || held != (id == "vm1") {
 			t.Errorf("%s of the account %s: known %t, blocked %t", id, vm.Owner, known, held)
 		}
 	}

@@ -31,7 +31,7 @@ func TestAHintThatAnOlderVersionTook(t *testing.T) {
 	if held := b.held("victim"); len(held) > 0 || b.dropsAddress(made) || len(b.held("mallory")) != 1 {
 		t.Errorf("the victim is held by %v, mallory by %v", held, b.held("mallory"))
 	}
-	if counts := b.store.View().HoldCounts(); counts["victim"] != 0 || counts["mallory"] != 1 {
+	if counts := b.store.View().BlockCounts(); counts["victim"] != 0 || counts["mallory"] != 1 {
 		t.Errorf("number of blocks by VM: %v, want only one of mallory", counts)
 	}
 }

@@ -64,7 +64,7 @@ func (p *play) checkNewcomerIsOnline(when string) {
 	}
 	view, address := p.View(), addressOf(p.newcomer)
 	for vm := range view.VMs("") {
-		if (vm.ID == p.newcomer.ID || slices.Contains(view.ExclusiveAddresses(vm), address)) && len(view.Holding(vm)) > 0 {
+		if (vm.ID == p.newcomer.ID || slices.Contains(view.ExclusiveAddresses(vm), address)) && len(view.ApplyingTo(vm)) > 0 {
 			p.fault("%s: a block of %.8s cuts off the newcomer", when, vm.ID)
 		}
 	}

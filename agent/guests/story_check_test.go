@@ -26,7 +26,7 @@ func (p *play) vm(id string) *fsm.VM {
 // observe returns the facts that hold for a VM.
 func (p *play) observe(id string) map[string]bool {
 	view, vm, got := p.View(), p.vm(id), map[string]bool{}
-	for _, b := range view.Holding(vm) {
+	for _, b := range view.ApplyingTo(vm) {
 		switch {
 		case b.State != fsm.BlockActive:
 		case b.Target.Account != "":

@@ -78,7 +78,7 @@ func New(o Options) *Keeper {
 	k.metrics.failures = to.NewCounter(prometheus.CounterOpts{Name: "palisade_audit_failures_total",
 		Help: "Attempts to write the audit log that failed."})
 	k.unreviewed = len(k.unreviewedDirs()) > 0
-	o.Store.HoldAudit(0)
+	o.Store.KeepAudit(0)
 	if _, err := k.open(); err != nil {
 		k.report(err)
 	}
@@ -108,7 +108,7 @@ func (k *Keeper) open() (*audit.Log, error) {
 // written lets the state forget the records that are on the disk, and updates the metric.
 func (k *Keeper) written(disk *audit.Log) {
 	head := disk.Head().Seq
-	k.Store.HoldAudit(head)
+	k.Store.KeepAudit(head)
 	k.metrics.written.Set(float64(head))
 }
 

@@ -262,7 +262,7 @@ func TestSlowWhatNoNodeHasLeavesAGap(t *testing.T) {
 	f.eventually("written on n2", func() bool { return f.whole("n2") })
 	stop()
 	// n1 has lost the records that it had not written, as after a restart from its snapshot.
-	f.nodes["n1"].Store.HoldAudit(1 << 60)
+	f.nodes["n1"].Store.KeepAudit(1 << 60)
 	f.record(fsm.RetainedAudit+100, "n1")
 	f.restore("n2", "n1")
 	f.run("n2")

@@ -23,7 +23,7 @@ func TestWhichCommandsBindABlockToTheHolder(t *testing.T) {
 	f.writesNothing(cli.ExitOK, "config diff FILE")
 	vm, _ := f.View().VM("shop")
 	left := map[string]int{}
-	for _, b := range f.View().Holding(vm) {
+	for _, b := range f.View().ApplyingTo(vm) {
 		left[b.Reason]++
 	}
 	if left["ends"] != 0 || left["stays"] != 3 {

@@ -169,7 +169,7 @@ func (h *holds) compareTCP(what string, f *flow, seen map[fsm.Verdict]int) {
 			return
 		}
 	}
-	if slices.ContainsFunc(back.Holds, func(h fsm.ExplainedHold) bool { return h.Direction == fsm.In }) {
+	if slices.ContainsFunc(back.Holds, func(h fsm.ExplainedBlock) bool { return h.Direction == fsm.In }) {
 		return
 	}
 	seen[web.Verdict]++

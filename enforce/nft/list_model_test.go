@@ -80,7 +80,7 @@ func TestSlowListsAgainstModel(t *testing.T) {
 				s.do(listBlock(name.Draw(rt, "name"), d))
 			},
 			"lift": func(rt *rapid.T) {
-				if all := slices.Collect(s.store.View().HeldLists()); len(all) > 0 {
+				if all := slices.Collect(s.store.View().OpenOnLists()); len(all) > 0 {
 					s.do(fsm.LiftBlock{ID: rapid.SampledFrom(all).Draw(rt, "block").ID})
 				}
 			},

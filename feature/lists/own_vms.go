@@ -51,7 +51,7 @@ func findListedVMs(view *fsm.View) (texts []string, anyBlocked bool) {
 		anyBlocked = true
 		var ids []string
 		for vm := range view.Targeted(target) {
-			if slices.ContainsFunc(view.Holding(vm), func(b *fsm.Block) bool { return b.Target == target }) {
+			if slices.ContainsFunc(view.ApplyingTo(vm), func(b *fsm.Block) bool { return b.Target == target }) {
 				ids = append(ids, vm.ID)
 			}
 		}

@@ -31,7 +31,7 @@ func TestAnAccountAboveItsTrafficIsSlowedDown(t *testing.T) {
 		}
 		time.Sleep(20 * time.Hour)
 		vm, _ := f.View().VM("vm-2")
-		blocks := f.View().Holding(vm)
+		blocks := f.View().ApplyingTo(vm)
 		if len(blocks) != 1 || blocks[0].Target.Account != "alice" || blocks[0].Reason != "traffic" {
 			t.Fatalf("the blocks are %+v", blocks)
 		}

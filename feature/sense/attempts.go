@@ -95,7 +95,7 @@ func listAttempts(ctx context.Context, f api.Fleet, in *attemptsInput) (*feature
 func blocksByVM(view *fsm.View, ids []string, only string) map[string][]*fsm.Block {
 	byVM := map[string][]*fsm.Block{}
 	if vm, known := view.VM(only); known {
-		for _, b := range view.Holding(vm) {
+		for _, b := range view.ApplyingTo(vm) {
 			if len(ids) == 0 || slices.Contains(ids, b.ID) {
 				byVM[only] = append(byVM[only], b)
 			}
@@ -108,7 +108,7 @@ func blocksByVM(view *fsm.View, ids []string, only string) map[string][]*fsm.Blo
 			continue
 		}
 		for vm := range view.Targeted(b.Target) {
-			if len(byVM) < maxAttemptVMs && slices.ContainsFunc(view.Holding(vm), func(h *fsm.Block) bool { return h.ID == id }) {
+			if len(byVM) < maxAttemptVMs && slices.ContainsFunc(view.ApplyingTo(vm), func(h *fsm.Block) bool { return h.ID == id }) {
 				byVM[vm.ID] = append(byVM[vm.ID], b)
 			}
 		}

@@ -214,7 +214,7 @@ func (d *detector) track(now time.Time, view *fsm.View, vm string, f detect.Find
 		if known, ok := view.VM(vm); ok {
 			// Attempts that get nowhere are not abuse: a mail server whose ports are blocked tries again and again. But an incident that has already
 			// begun goes on as long as the VM tries.
-			certain := view.Holding(known.WithoutReported())
+			certain := view.ApplyingTo(known.WithoutReported())
 			if r.FromVM && (getsOut(onAllAddresses(view, known), r.ID, m, f.Value) < min(f.Value, f.Limit) || misleads(certain, r.ID)) {
 				return
 			}
@@ -271,7 +271,7 @@ func (d *detector) follow(view *fsm.View, now time.Time, o *open, m *detect.Mome
 	var blocks []*fsm.Block
 	if vm, known := view.VM(o.record.VM); known {
 		blocks = onAllAddresses(view, vm)
-		holding := view.Holding(vm)
+		holding := view.ApplyingTo(vm)
 		o.record.note(holding)
 		o.hindered = slices.ContainsFunc(holding, func(b *fsm.Block) bool { return hinders(b, o.record.Kind) })
 	}

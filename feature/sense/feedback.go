@@ -84,7 +84,7 @@ func (d *detector) causedByBlocks(view *fsm.View, id string, f detect.Finding, m
 	if !known {
 		return false
 	}
-	r, usual, blocks := &d.rules[f.Rule], d.usualLoad(id), view.Holding(vm.WithoutReported())
+	r, usual, blocks := &d.rules[f.Rule], d.usualLoad(id), view.ApplyingTo(vm.WithoutReported())
 	drops := func(b *fsm.Block) bool { return b.Kind.CutsOff() || b.Kind == fsm.Limit }
 	if !slices.ContainsFunc(blocks, drops) {
 		return false

@@ -11,7 +11,7 @@ import (
 
 // gateRate returns how many packets of new connections the gate of a VM lets through in a second, 0 if the VM has no gate.
 func gateRate(view *fsm.View, vm *fsm.VM) (lowest uint64) {
-	for _, b := range view.Holding(vm) {
+	for _, b := range view.ApplyingTo(vm) {
 		if rate := cmp.Or(b.Rate.Packets, fsm.DefaultGateRate); b.Kind == fsm.Gate && (lowest == 0 || rate < lowest) {
 			lowest = rate
 		}

@@ -53,7 +53,7 @@ func (f banFilter) remaining(v *fsm.View) []wire.Block { return activeWithin(v, 
 // activeWithin returns the active blocks on lists and prefixes that apply to a part of a prefix, without those to skip.
 func activeWithin(v *fsm.View, within netip.Prefix, skip func(*fsm.Block) bool) []wire.Block {
 	found := []wire.Block{}
-	for _, b := range append(slices.Collect(v.HeldLists()), v.OpenOnAddresses(within)...) {
+	for _, b := range append(slices.Collect(v.OpenOnLists()), v.OpenOnAddresses(within)...) {
 		if b.State != fsm.BlockActive || skip(b) || len(found) == maxListedBlocks {
 			continue
 		}

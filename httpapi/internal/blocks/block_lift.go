@@ -235,7 +235,7 @@ func elsewhere(v *fsm.View, t fsm.Target, reason string) string {
 		}
 	}
 	if vm, ok := v.VM(t.VM); ok {
-		for _, b := range v.Holding(vm) {
+		for _, b := range v.ApplyingTo(vm) {
 			if b.Reason == reason {
 				return fmt.Sprintf("; block %s on %s does", b.ID, holdsBy(vm, b))
 			}

@@ -81,7 +81,7 @@ func (s *Resource) vmDrops(ctx context.Context, in *vmDropsInput) (*api.BodyOutp
 		return nil, api.Refusal(ferr, api.Fields{"id": api.At("path.id", in.ID)})
 	}
 	q := fsm.DropsQuery{Coarse: coarse}
-	for _, b := range v.Holding(vm) {
+	for _, b := range v.ApplyingTo(vm) {
 		if api.CallerMayRead(ctx, b) && len(q.Blocks) < maxDropBlocks {
 			q.Blocks = append(q.Blocks, b.ID)
 		}

@@ -127,7 +127,7 @@ func (s *Resource) explainVM(ctx context.Context, v *fsm.View, ref string) (wire
 		}
 	}
 	out.Exemptions = exemptionsOfVM(v, vm)
-	blocks := v.Holding(vm)
+	blocks := v.ApplyingTo(vm)
 	counters := map[string]wire.Counters{}
 	if asked := blocks[:min(len(blocks), fsm.MaxQueryBlocks)]; len(asked) > 0 {
 		for _, r := range s.askBlocks(ctx, api.Each(asked, blockID)) {
@@ -156,7 +156,7 @@ func exemptionsOfVM(v *fsm.View, vm *fsm.VM) []wire.Exemption {
 	for _, address := range vm.HeldAddresses() {
 		all = append(all, v.ExemptionsAt(address)...)
 	}
-	for b := range v.HeldLists() {
+	for b := range v.OpenOnLists() {
 		if len(addressesIn(v, vm, b.Target)) > 0 {
 			all = append(all, v.ExemptionsOn(b.Target)...)
 		}

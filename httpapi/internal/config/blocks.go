@@ -65,7 +65,7 @@ func standingBlocks(view *fsm.View) map[string]*fsm.Block {
 			byName[o.ID], named[b] = b, true
 		}
 	}
-	for _, b := range slices.AppendSeq(slices.Collect(view.HeldLists()), view.OpenOn(fsm.Target{AllVMs: true})) {
+	for _, b := range slices.AppendSeq(slices.Collect(view.OpenOnLists()), view.OpenOn(fsm.Target{AllVMs: true})) {
 		if rule := ruleOf(b); !named[b] && b.EndsAt.IsZero() && rule.find(view) == b {
 			name := fmt.Sprintf("%.40s-%.6s", cmp.Or(b.Target.List, b.PeerList(), "all-vms"), hash(rule))
 			for byName[name] != nil {

@@ -75,7 +75,7 @@ func (t *Tracker) NotCutOff(b *fsm.Block, replies []*Reply) (list []wire.NotCutO
 		if vm.State != fsm.VMRunning && vm.State != fsm.VMMigrating || b.Excepts(fsm.Target{VM: vm.ID}) {
 			continue
 		}
-		if byAddress && written && !slices.ContainsFunc(v.Holding(vm), func(held *fsm.Block) bool { return held.ID == b.ID }) {
+		if byAddress && written && !slices.ContainsFunc(v.ApplyingTo(vm), func(held *fsm.Block) bool { return held.ID == b.ID }) {
 			continue // the block covers only addresses of the VM that are protected
 		}
 		reason, known := why[vm.Node]

@@ -60,7 +60,7 @@ func (t *Tracker) stoppedByLifted(v *fsm.View, away []string, replies []*Reply) 
 			continue
 		}
 		for vm := range v.Targeted(b.Target) {
-			if reason := why[vm.Node]; reason != "" && (whole || !slices.Contains(v.Holding(vm), b)) {
+			if reason := why[vm.Node]; reason != "" && (whole || !slices.Contains(v.ApplyingTo(vm), b)) {
 				vms[vm.ID] = reason
 			}
 		}

@@ -102,7 +102,7 @@ func (s *Resource) withUnconfirmed(list *vmList) []wire.VMOverview {
 }
 
 func nameVMs(v *fsm.View) vmList {
-	held := v.HoldCounts()
+	held := v.BlockCounts()
 	list := vmList{view: v, shown: make([]wire.VMOverview, 0, v.CountVMs())}
 	for vm := range v.VMs("") {
 		if vm.State == fsm.VMGone {
@@ -122,7 +122,7 @@ func nameVMs(v *fsm.View) vmList {
 }
 
 func countVMs(v *fsm.View) wire.Overview {
-	held := v.HoldCounts()
+	held := v.BlockCounts()
 	nodes := map[string]*wire.NodeOverview{}
 	at := func(id string) *wire.NodeOverview {
 		n := nodes[id]

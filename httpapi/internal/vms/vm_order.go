@@ -175,9 +175,9 @@ func (h *holdCount) count(vm *fsm.VM) int {
 	}
 	if h.all == nil {
 		if h.asked++; h.asked <= few {
-			return len(h.view.Holding(vm))
+			return len(h.view.ApplyingTo(vm))
 		}
-		h.all = h.view.HoldCounts()
+		h.all = h.view.BlockCounts()
 	}
 	return h.all[vm.ID]
 }

@@ -151,7 +151,7 @@ func (s *Resource) wireVMDetail(ctx context.Context, v *fsm.View, vm *fsm.VM) wi
 		VM:    s.WireVM(v, vm, api.CallerOf(ctx).Scope, s.Tracker.Unasked()),
 		Holds: []wire.Block{}, Pending: []wire.Block{}, History: []wire.VMMove{},
 	}
-	for _, b := range v.Holding(vm) {
+	for _, b := range v.ApplyingTo(vm) {
 		if api.CallerMayRead(ctx, b) {
 			out.Holds = append(out.Holds, api.WireBlock(v, b))
 		}

@@ -128,7 +128,7 @@ func (u *upcoming) addOn(t fsm.Target, vm *fsm.VM) {
 
 // addAt adds the blocks on prefixes and lists that have an address. vm is nil if no VM has it.
 func (u *upcoming) addAt(p netip.Prefix, vm *fsm.VM) {
-	for _, b := range slices.AppendSeq(u.view.OpenOnAddresses(p), u.view.HeldLists()) {
+	for _, b := range slices.AppendSeq(u.view.OpenOnAddresses(p), u.view.OpenOnLists()) {
 		at := StartFor(b, fsm.Target{Prefix: p})
 		if at.IsZero() || !Covers(u.view, b, p) {
 			continue

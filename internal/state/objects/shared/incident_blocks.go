@@ -29,7 +29,7 @@ func ActiveBlocksOf(view *fsm.View, id string) (ids []string) {
 	if !known {
 		return ids
 	}
-	for _, b := range view.Holding(vm) {
+	for _, b := range view.ApplyingTo(vm) {
 		if !slices.Contains(ids, b.ID) && IsAgainst(b, &i) {
 			ids = append(ids, b.ID)
 		}
