@@ -144,7 +144,7 @@ func (e *explainer) end(addr netip.Addr, d fsm.Direction) {
 	for vm := range e.vmsAt(single) {
 		e.ofVM(vm, addr, d)
 		if d == fsm.In {
-			e.ofPeers(vm, addr)
+			e.ofFilters(vm, addr)
 		}
 	}
 	if guarded {

@@ -18,7 +18,7 @@ func (a *applier) checkAllVMs(b *Block) *Error {
 	switch {
 	case !b.Target.AllVMs:
 		return nil
-	case b.HasPeers():
+	case b.IsFilter():
 	case b.Kind != Ports && b.Kind != Limit:
 		return &Error{CodeInvalid, "kind", "only ports and rates can be restricted for all VMs, never everything"}
 	case closesTooMuch(b.Ports):
@@ -49,7 +49,7 @@ func portsAdvice() string {
 
 // RestrictingAllVMs returns the active and pending blocks on all VMs, except those with peers, which restrict no customer.
 func (s *state) RestrictingAllVMs() []*Block {
-	return slices.DeleteFunc(slices.Collect(s.OpenOn(Target{AllVMs: true})), (*Block).HasPeers)
+	return slices.DeleteFunc(slices.Collect(s.OpenOn(Target{AllVMs: true})), (*Block).IsFilter)
 }
 
 // Exception exempts a VM, an account or a remote network from one block on all VMs. Exactly one of VM, Account and Remote is set.
@@ -111,4 +111,4 @@ func (v *View) AsException(e *Exemption, block string) Exception {
 
 // OfFeature reports whether the block is on all VMs, has peers, or is only of public traffic. A feature enforces such a block in its own
 // tables, and gives its receipts. A feature enforces gates, too, but OfFeature does not test for them.
-func (b *Block) OfFeature() bool { return b.Target.AllVMs || b.PublicOnly || b.HasPeers() }
+func (b *Block) OfFeature() bool { return b.Target.AllVMs || b.PublicOnly || b.IsFilter() }

@@ -24,13 +24,13 @@ func (op AddBlock) apply(a *applier) Result {
 	if b.Target, refused = a.blockTarget(op.Target); refused != nil {
 		return Result{Err: refused}
 	}
-	if refused = checkPeerTerms(b); refused != nil {
+	if refused = checkFilterTerms(b); refused != nil {
 		return Result{Err: refused}
 	}
 	if b.Ports, refused = checkParameters(b, op.Ports, a.before(publicOnlyForLimits)); refused != nil {
 		return Result{Err: refused}
 	}
-	if refused = first(a.checkAllVMs(b), a.checkPeers(b)); refused != nil {
+	if refused = first(a.checkAllVMs(b), a.checkSenders(b)); refused != nil {
 		return Result{Err: refused}
 	}
 	if b.Holder, refused = a.holderFor(op); refused != nil {

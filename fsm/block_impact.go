@@ -71,7 +71,7 @@ func (v *View) impactOnReceivers(t Target) (Impact, *Error) {
 		t.ToVM = vm.ID
 	}
 	i := v.impact(t, v.Receivers(t), nil)
-	i.Overlaps = slices.DeleteFunc(i.Overlaps, func(b *Block) bool { return !b.HasPeers() })
+	i.Overlaps = slices.DeleteFunc(i.Overlaps, func(b *Block) bool { return !b.IsFilter() })
 	return i, nil
 }
 

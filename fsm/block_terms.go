@@ -21,8 +21,8 @@ type Terms struct {
 	// is then AddBlock's default.
 	NewOnly bool `pb:"140,since=17" audit:"new_only"`
 	// From narrows the block to packets from these peers, and ExceptFrom to those from all others. At most one is set. Direction is then In.
-	From       *Peers `pb:"150,since=18" audit:"from"`
-	ExceptFrom *Peers `pb:"151,since=18" audit:"except_from"`
+	From       *Senders `pb:"150,since=18" audit:"from"`
+	ExceptFrom *Senders `pb:"151,since=18" audit:"except_from"`
 }
 
 // SameTerms reports whether two blocks do the same to packets.

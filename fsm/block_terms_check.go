@@ -20,7 +20,7 @@ const (
 
 // direction returns the direction of the block that op adds.
 func (op AddBlock) direction() Direction {
-	if op.HasPeers() {
+	if op.IsFilter() {
 		return cmp.Or(op.Direction, In)
 	}
 	if op.NewOnly {

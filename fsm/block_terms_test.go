@@ -9,7 +9,7 @@ import (
 func TestEveryTermMakesADifference(t *testing.T) {
 	all := Terms{
 		Kind: Limit, Direction: Out, Rate: Rate{Bits: 1}, Ports: []PortRange{{Protocol: 6}}, RedirectTo: netip.MustParseAddrPort("192.0.2.1:80"),
-		PublicOnly: true, NewOnly: true, From: &Peers{List: "cn"}, ExceptFrom: &Peers{List: "offices"},
+		PublicOnly: true, NewOnly: true, From: &Senders{List: "cn"}, ExceptFrom: &Senders{List: "offices"},
 	}
 	if copied := all; !SameTerms(all, copied) {
 		t.Error("a copy differs")

@@ -111,7 +111,7 @@ func (a *applier) checkUndo(old, b *Block) *Error {
 	if a.reassigned(b) {
 		return conflict("block %s was for %s, and another customer has %s now", b.ID, b.Holder, b.Target)
 	}
-	if a.peersReassigned(old) {
+	if a.filterReassigned(old) {
 		return conflict("block %s was for an earlier customer of VM %s", b.ID, b.Target.ToVM)
 	}
 	if b.Target.AllVMs && a.before(noUndoOnAllVMs) {
@@ -122,7 +122,7 @@ func (a *applier) checkUndo(old, b *Block) *Error {
 		return conflict("%s has changed since block %s was lifted; block it again", b.Target, b.ID)
 	}
 	for other := range a.OpenOn(b.Target) {
-		if b.HasPeers() && !SameTerms(other.Terms, b.Terms) {
+		if b.IsFilter() && !SameTerms(other.Terms, b.Terms) {
 			continue
 		}
 		if other.Actor == b.Actor && other.Reason == b.Reason && !other.CreatedAt.Before(old.LiftedAt) && other.Index > old.Index {
@@ -133,5 +133,5 @@ func (a *applier) checkUndo(old, b *Block) *Error {
 		return nil // the block waits for a forgotten VM to come back
 	}
 	_, refused := a.blockTarget(b.Target)
-	return first(refused, a.checkAllVMs(b), a.checkPeers(b))
+	return first(refused, a.checkAllVMs(b), a.checkSenders(b))
 }

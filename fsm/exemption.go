@@ -61,7 +61,7 @@ func CauseOf(b *Block) Cause {
 	switch {
 	case b.Incident != "":
 		return Cause{Incident: b.Incident}
-	case b.HasPeers():
+	case b.IsFilter():
 		return Cause{Block: b.originalID()}
 	case strings.HasPrefix(b.Actor, anyPolicy): // a stored block of a policy may lack its kind of incident
 		c.Author = b.Actor
@@ -80,8 +80,8 @@ func (e *Exemption) AppliesTo(b *Block) bool {
 	switch {
 	case e.NewBlocksOnly, c.Rate > 0, c.Remote.IsValid(), slices.Contains(e.Excluded, b.originalID()):
 		return false
-	case b.HasPeers():
-		return e.appliesToPeers(b)
+	case b.IsFilter():
+		return e.appliesToFilter(b)
 	case c.Reason != "" && c.Reason != b.Reason, c.On != Target{} && c.On != b.Target:
 		return false
 	case c.Block != "":

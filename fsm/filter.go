@@ -15,35 +15,35 @@ import (
 
 // Limits of blocks with peers. Every node holds all of them.
 const (
-	MaxPeerPrefixes       = 32 // in one block
-	maxPeerBlocksOfTarget = 16
-	maxPeerBlocks         = 1000 // in the fleet, without those on archived VMs
-	// MaxListedPeers limits the prefixes in all lists that blocks name as their peers. Each list counts once.
-	MaxListedPeers = 250_000
+	MaxSenderPrefixes  = 32 // in one block
+	maxFiltersOfTarget = 16
+	maxFilters         = 1000 // in the fleet, without those on archived VMs
+	// MaxListedSenders limits the prefixes in all lists that blocks name as their peers. Each list counts once.
+	MaxListedSenders = 250_000
 )
 
-// Peers are the senders that a block names: exactly one field is set.
-type Peers struct {
+// Senders are the senders that a block names: exactly one field is set.
+type Senders struct {
 	Prefixes []netip.Prefix `pb:"1" audit:"prefixes"` // sorted in a Block
 	List     string         `pb:"2,intern" audit:"list"`
 }
 
-func (p *Peers) equal(o *Peers) bool {
+func (p *Senders) equal(o *Senders) bool {
 	if p == nil || o == nil {
 		return p == o
 	}
 	return p.List == o.List && slices.Equal(p.Prefixes, o.Prefixes)
 }
 
-// Peers returns From or ExceptFrom, or nil for an ordinary block.
-func (t *Terms) Peers() *Peers { return cmp.Or(t.From, t.ExceptFrom) }
+// Senders returns From or ExceptFrom, or nil for an ordinary block.
+func (t *Terms) Senders() *Senders { return cmp.Or(t.From, t.ExceptFrom) }
 
-// HasPeers reports whether the block names where packets come from. feature/peers enforces such a block.
-func (t *Terms) HasPeers() bool { return t.Peers() != nil }
+// IsFilter reports whether the block names where packets come from. feature/filters enforces such a block.
+func (t *Terms) IsFilter() bool { return t.Senders() != nil }
 
-// PeerList returns the name of the list that has the block's peers, or "".
-func (t *Terms) PeerList() string {
-	if p := t.Peers(); p != nil {
+// SenderList returns the name of the list that has the block's peers, or "".
+func (t *Terms) SenderList() string {
+	if p := t.Senders(); p != nil {
 		return p.List
 	}
 	return ""
@@ -62,12 +62,12 @@ func (t Target) Receiver() Target {
 
 func incomingKey() []byte { return []byte{'i'} }
 
-// PeerBlocks iterates over all active and pending blocks with peers.
-func (s *state) PeerBlocks() iter.Seq[*Block] {
+// Filters iterates over all active and pending blocks with peers.
+func (s *state) Filters() iter.Seq[*Block] {
 	return func(yield func(*Block) bool) {
 		for _, key := range [][]byte{targetKey(Target{AllVMs: true}), incomingKey()} {
 			for b := range s.openUnder(key) {
-				if b.HasPeers() && !yield(b) {
+				if b.IsFilter() && !yield(b) {
 					return
 				}
 			}
@@ -75,12 +75,12 @@ func (s *state) PeerBlocks() iter.Seq[*Block] {
 	}
 }
 
-// PeerBlocksOf returns the active and pending blocks with peers for a VM, for its account and for all VMs. See also SparedFrom.
-func (s *state) PeerBlocksOf(vm *VM) (blocks []*Block) {
+// FiltersOf returns the active and pending blocks with peers for a VM, for its account and for all VMs. See also SparedFrom.
+func (s *state) FiltersOf(vm *VM) (blocks []*Block) {
 	for _, t := range []Target{{ToVM: vm.ID}, {ToAccount: vm.Owner}, {AllVMs: true}} {
 		blocks = slices.AppendSeq(blocks, s.OpenOn(t))
 	}
-	return slices.DeleteFunc(blocks, func(b *Block) bool { return !b.HasPeers() })
+	return slices.DeleteFunc(blocks, func(b *Block) bool { return !b.IsFilter() })
 }
 
 // SparedFrom reports whether a block with peers leaves a VM out. Only one on all VMs does: it spares protected and exempt VMs.
@@ -100,8 +100,8 @@ func (v *View) OwnProtectedPrefixes() []ProtectedPrefix {
 // BlocksUsingList returns the active and pending blocks that are on a list, followed by those that name it as their peers.
 func (s *state) BlocksUsingList(name string) []*Block {
 	blocks := slices.Collect(s.OpenOn(Target{List: name}))
-	for b := range s.PeerBlocks() {
-		if b.PeerList() == name {
+	for b := range s.Filters() {
+		if b.SenderList() == name {
 			blocks = append(blocks, b)
 		}
 	}
@@ -122,24 +122,24 @@ func (s *state) Receivers(t Target) iter.Seq[*VM] {
 	}
 }
 
-// checkPeerTerms refuses peers that don't go with the target or the other terms of a block, and a target that needs peers.
-func checkPeerTerms(b *Block) *Error {
+// checkFilterTerms refuses peers that don't go with the target or the other terms of a block, and a target that needs peers.
+func checkFilterTerms(b *Block) *Error {
 	invalid := func(field, detail string) *Error { return &Error{CodeInvalid, field, detail} }
-	field := b.peersField()
+	field := b.sendersField()
 	switch {
-	case !b.HasPeers() && b.Target.IsIncoming():
+	case !b.IsFilter() && b.Target.IsIncoming():
 		return invalid("target", "to_vm and to_account need from or except_from; to block all traffic, give vm or account")
-	case !b.HasPeers():
+	case !b.IsFilter():
 		return nil
 	case b.From != nil && b.ExceptFrom != nil:
 		return invalid(field, "is given together with except_from; add a block for each")
 	case !b.Target.IsIncoming() && !b.Target.AllVMs:
 		return invalid(field, "needs the target to_vm, to_account or all_vms")
-	case (len(b.Peers().Prefixes) == 0) == (b.PeerList() == ""):
+	case (len(b.Senders().Prefixes) == 0) == (b.SenderList() == ""):
 		return invalid(field, "give either prefixes or a list")
 	case b.Target.AllVMs && b.ExceptFrom != nil:
 		return invalid(field, "is not for all VMs; close the ports for all VMs, and exempt the remote network from that")
-	case b.Target.AllVMs && b.PeerList() == "":
+	case b.Target.AllVMs && b.SenderList() == "":
 		return invalid(field, "needs a list for all VMs; to keep an address away from all VMs, block that address")
 	case b.Kind != Drop && b.Kind != Ports:
 		return invalid("kind", "a block with peers is of kind drop or ports")
@@ -159,7 +159,7 @@ func checkPeerTerms(b *Block) *Error {
 	return nil
 }
 
-func (t *Terms) peersField() string {
+func (t *Terms) sendersField() string {
 	if t.From != nil {
 		return "from"
 	}
@@ -167,27 +167,27 @@ func (t *Terms) peersField() string {
 }
 
 // sorted returns a copy with sorted prefixes, each once.
-func (p *Peers) sorted() *Peers {
+func (p *Senders) sorted() *Senders {
 	if p == nil {
 		return nil
 	}
-	return &Peers{Prefixes: sortedSet(p.Prefixes, comparePrefix), List: p.List}
+	return &Senders{Prefixes: sortedSet(p.Prefixes, comparePrefix), List: p.List}
 }
 
-// checkPeers refuses a block whose peers are not valid, or for which the fleet has no room.
-func (a *applier) checkPeers(b *Block) *Error {
-	if !b.HasPeers() {
+// checkSenders refuses a block whose peers are not valid, or for which the fleet has no room.
+func (a *applier) checkSenders(b *Block) *Error {
+	if !b.IsFilter() {
 		return nil
 	}
-	field := b.peersField()
+	field := b.sendersField()
 	if b.ExceptFrom != nil && closesTooMuch(b.Ports) {
 		return &Error{CodeInvalid, "ports", "would cut the VM off; " + portsAdvice()}
 	}
-	if refused := checkCount(field, len(b.Peers().Prefixes), MaxPeerPrefixes); refused != nil {
+	if refused := checkCount(field, len(b.Senders().Prefixes), MaxSenderPrefixes); refused != nil {
 		refused.Detail += "; put them into a list"
 		return refused
 	}
-	for _, p := range b.Peers().Prefixes {
+	for _, p := range b.Senders().Prefixes {
 		if refused := CheckPrefix(field, p); refused != nil {
 			return refused
 		}
@@ -195,21 +195,21 @@ func (a *applier) checkPeers(b *Block) *Error {
 			return &Error{CodeGuardConflict, field, fmt.Sprintf("%s can never be blocked (%s)", Target{Prefix: p}, oneLine(g.Why))}
 		}
 	}
-	if name := b.PeerList(); name != "" {
+	if name := b.SenderList(); name != "" {
 		set, known := table.Get(&a.contents, []byte(name))
 		if !known {
 			return &Error{CodeNotFound, field, "there is no list " + quote(name)}
 		}
-		if refused := a.roomForListedPeers(field, name, set); refused != nil {
+		if refused := a.roomForListedSenders(field, name, set); refused != nil {
 			return refused
 		}
 	}
-	return a.roomForPeerBlock(b.Target)
+	return a.roomForFilter(b.Target)
 }
 
-func (s *state) roomForPeerBlock(t Target) *Error {
+func (s *state) roomForFilter(t Target) *Error {
 	var onTarget, all int
-	for b := range s.PeerBlocks() {
+	for b := range s.Filters() {
 		if b.Target == t {
 			onTarget++
 		}
@@ -218,41 +218,41 @@ func (s *state) roomForPeerBlock(t Target) *Error {
 		}
 	}
 	switch {
-	case onTarget >= maxPeerBlocksOfTarget:
+	case onTarget >= maxFiltersOfTarget:
 		return &Error{CodeConflict, "target", fmt.Sprintf("%s has %d blocks already; lift one, or name a list", t, onTarget)}
-	case all >= maxPeerBlocks:
+	case all >= maxFilters:
 		return &Error{CodeConflict, "target", fmt.Sprintf("the fleet has %d blocks with peers already; lift one", all)}
 	}
 	return nil
 }
 
-// roomForListedPeers refuses a list with this content as peers, if it does not fit beside the other lists that blocks name.
-func (s *state) roomForListedPeers(field, name string, set PrefixSet) *Error {
+// roomForListedSenders refuses a list with this content as peers, if it does not fit beside the other lists that blocks name.
+func (s *state) roomForListedSenders(field, name string, set PrefixSet) *Error {
 	total, counted := set.n, map[string]bool{name: true}
-	for b := range s.PeerBlocks() {
-		if other := b.PeerList(); !counted[other] {
+	for b := range s.Filters() {
+		if other := b.SenderList(); !counted[other] {
 			content, _ := table.Get(&s.contents, []byte(other))
 			total, counted[other] = total+content.n, true
 		}
 	}
-	if total <= MaxListedPeers {
+	if total <= MaxListedSenders {
 		return nil
 	}
 	return &Error{CodeConflict, field, fmt.Sprintf(
 		"with list %s, the lists that blocks name as their peers would have %d prefixes; at most %d are allowed",
-		quote(name), total, MaxListedPeers)}
+		quote(name), total, MaxListedSenders)}
 }
 
-// checkListedPeers refuses new content that is too large for the blocks that name its list as their peers. They keep the old content.
-func (s *state) checkListedPeers(name string, set PrefixSet) *Error {
-	if !slices.ContainsFunc(s.BlocksUsingList(name), (*Block).HasPeers) {
+// checkListedSenders refuses new content that is too large for the blocks that name its list as their peers. They keep the old content.
+func (s *state) checkListedSenders(name string, set PrefixSet) *Error {
+	if !slices.ContainsFunc(s.BlocksUsingList(name), (*Block).IsFilter) {
 		return nil
 	}
-	return s.roomForListedPeers("prefixes", name, set)
+	return s.roomForListedSenders("prefixes", name, set)
 }
 
-// appliesToPeers is AppliesTo for a block with peers. No exemption from a reason, from ports or from rate limits opens such a block.
-func (e *Exemption) appliesToPeers(b *Block) bool {
+// appliesToFilter is AppliesTo for a block with peers. No exemption from a reason, from ports or from rate limits opens such a block.
+func (e *Exemption) appliesToFilter(b *Block) bool {
 	c := &e.From
 	switch {
 	case c.Block != "":
@@ -262,5 +262,5 @@ func (e *Exemption) appliesToPeers(b *Block) bool {
 	case !b.Target.AllVMs, e.Subject.VM == "" && e.Subject.Account == "":
 		return false
 	}
-	return c.On.List == b.PeerList() && c.Author == "" && (c.Reason == "" || c.Reason == b.Reason)
+	return c.On.List == b.SenderList() && c.Author == "" && (c.Reason == "" || c.Reason == b.Reason)
 }

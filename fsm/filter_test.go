@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-func peers(prefixes ...string) *Peers {
-	p := &Peers{}
+func peers(prefixes ...string) *Senders {
+	p := &Senders{}
 	for _, text := range prefixes {
 		p.Prefixes = append(p.Prefixes, prefix(text))
 	}
@@ -26,7 +26,7 @@ func keepOut(t Target) AddBlock {
 func (d *desk) keptOut() string {
 	var pairs []string
 	for vm := range d.View().VMs("") {
-		for _, b := range d.View().PeerBlocksOf(vm) {
+		for _, b := range d.View().FiltersOf(vm) {
 			if b.State == BlockActive && !d.View().SparedFrom(b, vm) {
 				pairs = append(pairs, vm.ID+"/"+b.ID)
 			}
@@ -35,10 +35,10 @@ func (d *desk) keptOut() string {
 	return strings.Join(pairs, " ")
 }
 
-func TestRefusalsOfBlocksWithPeers(t *testing.T) {
-	web, all, office, feed := Target{ToVM: "web"}, Target{AllVMs: true}, peers("198.51.100.0/24"), &Peers{List: "feed"}
-	ssh, many := []PortRange{{Protocol: 6, First: 22, Last: 22}}, &Peers{}
-	for i := range MaxPeerPrefixes + 1 {
+func TestRefusalsOfFilters(t *testing.T) {
+	web, all, office, feed := Target{ToVM: "web"}, Target{AllVMs: true}, peers("198.51.100.0/24"), &Senders{List: "feed"}
+	ssh, many := []PortRange{{Protocol: 6, First: 22, Last: 22}}, &Senders{}
+	for i := range MaxSenderPrefixes + 1 {
 		many.Prefixes = append(many.Prefixes, prefix(fmt.Sprintf("203.0.113.%d/32", i)))
 	}
 	for want, ops := range map[string][]AddBlock{
@@ -51,10 +51,10 @@ func TestRefusalsOfBlocksWithPeers(t *testing.T) {
 		"target":       {{Target: web}, keepOut(Target{ToVM: "web", VM: "web"})},
 		"target.to_vm": {keepOut(Target{ToVM: "nobody"})},
 		"from": {
-			keepOut(Target{VM: "web"}), keepOut(Target{List: "feed"}), keepOut(all), {Target: web, Terms: Terms{From: &Peers{}}},
-			{Target: web, Terms: Terms{From: many}}, {Target: web, Terms: Terms{From: &Peers{List: "unknown"}}},
+			keepOut(Target{VM: "web"}), keepOut(Target{List: "feed"}), keepOut(all), {Target: web, Terms: Terms{From: &Senders{}}},
+			{Target: web, Terms: Terms{From: many}}, {Target: web, Terms: Terms{From: &Senders{List: "unknown"}}},
 			{Target: web, Terms: Terms{From: peers("169.254.169.254/32")}}, {Target: web, Terms: Terms{From: office, ExceptFrom: office}},
-			{Target: web, Terms: Terms{From: &Peers{List: "feed", Prefixes: office.Prefixes}}},
+			{Target: web, Terms: Terms{From: &Senders{List: "feed", Prefixes: office.Prefixes}}},
 		},
 		"except_from": {
 			{Target: web, Terms: Terms{ExceptFrom: office}}, {Target: all, Terms: Terms{Kind: Ports, Ports: ssh, ExceptFrom: feed}},
@@ -79,7 +79,7 @@ func TestRefusalsOfBlocksWithPeers(t *testing.T) {
 	}
 }
 
-func TestABlockWithPeersRestrictsNobody(t *testing.T) {
+func TestAFilterRestrictsNobody(t *testing.T) {
 	d := newDesk(t, Format)
 	d.must(keepOut(Target{ToVM: "web"}), keepOut(Target{ToAccount: "ann"}), PutProtected{VM: "web"}, DeleteProtected{VM: "web"})
 	web, _ := d.View().VM("web")
@@ -91,10 +91,10 @@ func TestABlockWithPeersRestrictsNobody(t *testing.T) {
 	}
 }
 
-func TestWhatOpensOrMovesABlockWithPeers(t *testing.T) {
+func TestWhatOpensOrMovesAFilter(t *testing.T) {
 	type ops = []Op
 	web, onWeb, pause := Target{VM: "web"}, keepOut(Target{ToVM: "web"}), Unblock{ID: "b1", Duration: time.Hour}
-	country := AddBlock{Target: Target{AllVMs: true}, Terms: Terms{From: &Peers{List: "feed"}, NewOnly: true}}
+	country := AddBlock{Target: Target{AllVMs: true}, Terms: Terms{From: &Senders{List: "feed"}, NewOnly: true}}
 	exempt := func(subject Target, from Cause) Op {
 		return GrantExemption{Subject: subject, From: from, Duration: time.Hour}
 	}
@@ -135,7 +135,7 @@ func TestWhatOpensOrMovesABlockWithPeers(t *testing.T) {
 	}
 }
 
-func TestLimitsOfBlocksWithPeers(t *testing.T) {
+func TestLimitsOfFilters(t *testing.T) {
 	d := newDesk(t, Format)
 	refused := func(why string, op Op) {
 		t.Helper()
@@ -152,21 +152,21 @@ func TestLimitsOfBlocksWithPeers(t *testing.T) {
 		return op
 	}
 	fromList := func(vm, list string) Op {
-		return AddBlock{Target: Target{ToVM: vm}, Terms: Terms{From: &Peers{List: list}}}
+		return AddBlock{Target: Target{ToVM: vm}, Terms: Terms{From: &Senders{List: list}}}
 	}
 	d.must(DescribeList{Name: "big"}, fromList("web", "big"), fromList("mail", "big"))
-	for range MaxListedPeers / MaxListPatch {
+	for range MaxListedSenders / MaxListPatch {
 		d.must(grow("big", MaxListPatch))
 	}
 	refused("at most 250000", grow("big", 1))
 	refused("at most 250000", fromList("web", "feed"))
 	refused("lift it first", DeleteList{Name: "big"})
 
-	for range maxPeerBlocksOfTarget - 1 {
+	for range maxFiltersOfTarget - 1 {
 		d.must(keepOut(Target{ToVM: "web"}))
 	}
 	refused("16 blocks already", keepOut(Target{ToVM: "web"}))
-	for i := range maxPeerBlocks - maxPeerBlocksOfTarget - 1 {
+	for i := range maxFilters - maxFiltersOfTarget - 1 {
 		d.must(keepOut(Target{ToAccount: strconv.Itoa(i)}))
 	}
 	refused("1000 blocks with peers", keepOut(Target{ToVM: "shop"}))

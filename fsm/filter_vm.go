@@ -4,27 +4,27 @@ import "slices"
 
 // The blocks on the traffic to a VM follow its customer's service, as exemptions do.
 
-// endPeerBlocks ends the blocks on the traffic to a VM that its customer has left, and their pauses.
-func (a *applier) endPeerBlocks(vm string) {
+// endFilters ends the blocks on the traffic to a VM that its customer has left, and their pauses.
+func (a *applier) endFilters(vm string) {
 	a.removeExemptions(a.ExemptionsOn(Target{ToVM: vm})...)
 	for _, b := range slices.Collect(a.OpenOn(Target{ToVM: vm})) {
 		a.endBlock(b, BlockEnded, ByReassignment, a.Time())
 	}
 }
 
-// MovablePeerBlocks returns the blocks that MoveExemptions would take from a VM. That of a policy belongs to an incident of the old VM.
-func (s *state) MovablePeerBlocks(vm string) []*Block {
+// MovableFilters returns the blocks that MoveExemptions would take from a VM. That of a policy belongs to an incident of the old VM.
+func (s *state) MovableFilters(vm string) []*Block {
 	return slices.DeleteFunc(slices.Collect(s.OpenOn(Target{ToVM: vm})), func(b *Block) bool { return b.Incident != "" })
 }
 
-// archivePeerBlocks gives the open blocks on the traffic to a VM, up to a number, to its earlier life.
-func (a *applier) archivePeerBlocks(from, to string, last uint64) {
+// archiveFilters gives the open blocks on the traffic to a VM, up to a number, to its earlier life.
+func (a *applier) archiveFilters(from, to string, last uint64) {
 	later := func(b *Block) bool { return blockNumber(b) > last }
-	a.movePeerBlocks(slices.DeleteFunc(slices.Collect(a.OpenOn(Target{ToVM: from})), later), to)
+	a.moveFilters(slices.DeleteFunc(slices.Collect(a.OpenOn(Target{ToVM: from})), later), to)
 }
 
-// movePeerBlocks gives blocks to another VM. They keep their ids and their pauses.
-func (a *applier) movePeerBlocks(blocks []*Block, to string) {
+// moveFilters gives blocks to another VM. They keep their ids and their pauses.
+func (a *applier) moveFilters(blocks []*Block, to string) {
 	for _, old := range blocks {
 		for _, pause := range a.ExemptionsOn(old.Target) {
 			if pause.AppliesTo(old) {
@@ -39,8 +39,8 @@ func (a *applier) movePeerBlocks(blocks []*Block, to string) {
 	}
 }
 
-// peersReassigned reports whether the VM of a block with peers has gone to another customer since the block was lifted.
-func (a *applier) peersReassigned(lifted *Block) bool {
+// filterReassigned reports whether the VM of a block with peers has gone to another customer since the block was lifted.
+func (a *applier) filterReassigned(lifted *Block) bool {
 	if lifted.Target.ToVM == "" {
 		return false
 	}

@@ -65,8 +65,8 @@ func TestEachCallerHasAnAllowance(t *testing.T) {
 	block := func(note string) func(i int) fsm.Op {
 		return func(i int) fsm.Op { return fsm.AddBlock{Target: fsm.Target{Account: strconv.Itoa(i)}, Note: note} }
 	}
-	withPeers := func(i int) fsm.Op {
-		return fsm.AddBlock{Target: fsm.Target{ToAccount: strconv.Itoa(i)}, Terms: fsm.Terms{From: &fsm.Peers{}}}
+	filter := func(i int) fsm.Op {
+		return fsm.AddBlock{Target: fsm.Target{ToAccount: strconv.Itoa(i)}, Terms: fsm.Terms{From: &fsm.Senders{}}}
 	}
 	const many = 250_000
 	for what, c := range map[string]struct {
@@ -85,7 +85,7 @@ func TestEachCallerHasAnAllowance(t *testing.T) {
 		"small quotas":  {func(i int) fsm.Op { return fsm.PutObject{Kind: fsm.ObjectQuota, ID: strconv.Itoa(i)} }, 20_000, many},
 		"later ends":    {func(int) fsm.Op { return fsm.Unblock{ID: short.ID, At: time.Now(), Note: note} }, 4096, 16_384},
 		"grace periods": {func(int) fsm.Op { return fsm.Unblock{ID: short.ID, Duration: time.Hour} }, 20_000, 20_000},
-		"peers":         {withPeers, 600, 600},
+		"peers":         {filter, 600, 600},
 		"unblocks":      {func(int) fsm.Op { return fsm.Unblock{ID: short.ID, Note: note} }, many, many},
 		"lifts":         {func(int) fsm.Op { return fsm.LiftBlock{ID: short.ID} }, many, many},
 	} {
@@ -102,9 +102,9 @@ func TestEachCallerHasAnAllowance(t *testing.T) {
 	}
 }
 
-func TestARetryDoesNotCountItsBlocksWithPeersTwice(t *testing.T) {
+func TestARetryDoesNotCountItsFiltersTwice(t *testing.T) {
 	f := newFleet(t)
-	from := &fsm.Peers{Prefixes: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}}
+	from := &fsm.Senders{Prefixes: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}}
 	var batch fsm.Batch
 	for i := range 400 {
 		batch.Ops = append(batch.Ops, fsm.AddBlock{Target: fsm.Target{ToAccount: strconv.Itoa(i)}, Terms: fsm.Terms{From: from}})

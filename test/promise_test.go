@@ -248,7 +248,7 @@ func detectAndAnswer(t *testing.T) {
 	for _, i := range fsmtest.Objects[incident.Incident](fleet.View(), incident.Object) {
 		result.Incidents = append(result.Incidents, i.VM+" "+i.Kind)
 	}
-	for b := range fleet.View().PeerBlocks() {
+	for b := range fleet.View().Filters() {
 		result.Dropped = append(result.Dropped, fmt.Sprint(b.Target.ToVM, b.From.Prefixes))
 	}
 	for b := range fleet.View().Blocks("") {

@@ -50,7 +50,7 @@ func openDevices(v *fsm.View, b *fsm.Block, l enforce.Local) string {
 func appliesTo(v *fsm.View, b *fsm.Block, vm *fsm.VM) bool {
 	isBlock := func(other *fsm.Block) bool { return other.ID == b.ID }
 	if b.Target.IsIncoming() {
-		return b.State == fsm.BlockActive && slices.ContainsFunc(v.PeerBlocksOf(vm), isBlock)
+		return b.State == fsm.BlockActive && slices.ContainsFunc(v.FiltersOf(vm), isBlock)
 	}
 	_, protected := v.ProtectedVMs()[vm.ID]
 	return !protected && slices.ContainsFunc(v.ApplyingTo(vm), isBlock)

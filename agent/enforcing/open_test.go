@@ -64,9 +64,9 @@ func TestUnidentified(t *testing.T) {
 	}
 }
 
-func TestABlockWithPeersIsOpenWhereItsRulesMissPackets(t *testing.T) {
+func TestAFilterIsOpenWhereItsRulesMissPackets(t *testing.T) {
 	view := fsm.NewStore().View()
-	from := fsm.Terms{From: &fsm.Peers{Prefixes: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}}}
+	from := fsm.Terms{From: &fsm.Senders{Prefixes: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}}}
 	for _, op := range []fsm.Op{
 		fsm.ObserveVM{ID: "ct", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1}, fsm.DeclareVM{ID: "ct", Owner: "ann"},
 		fsm.AddBlock{Target: fsm.Target{ToVM: "ct"}, Terms: from},

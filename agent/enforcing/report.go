@@ -73,7 +73,7 @@ func (e *Enforcer) wholeReceipt(ctx context.Context, view *fsm.View, b *fsm.Bloc
 			r.complete(ctx, b, &report)
 		}
 	}
-	if list, _, named := view.List(b.PeerList()); named && b.State == fsm.BlockActive {
+	if list, _, named := view.List(b.SenderList()); named && b.State == fsm.BlockActive {
 		report.Enforced = report.Enforced && report.Index >= list.Revision
 	}
 	return report

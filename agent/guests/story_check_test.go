@@ -43,8 +43,8 @@ func (p *play) observe(id string) map[string]bool {
 		got["case"] = got["case"] || c.Case != nil && c.Ended == nil
 	}
 	got["mail"] = len(view.ExemptionsOf(vm)) > 0
-	if hasPeers := len(view.PeerBlocksOf(vm)) > 0; hasPeers != got["mail"] {
-		p.fault("%s has its exemption: %t, but its block with peers: %t", id, got["mail"], hasPeers)
+	if isFilter := len(view.FiltersOf(vm)) > 0; isFilter != got["mail"] {
+		p.fault("%s has its exemption: %t, but its block with peers: %t", id, got["mail"], isFilter)
 	}
 	_, got["quota"] = view.Object(fsm.ObjectQuota, objects.OfVM+id)
 	if home, found := view.Object("home", id); found && len(vm.NICs) > 0 {

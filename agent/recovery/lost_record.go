@@ -30,7 +30,7 @@ type auditObject struct {
 	RedirectTo   netip.AddrPort `json:"redirect_to"`
 	PublicOnly   bool           `json:"public_only"`
 	NewOnly      bool           `json:"new_only"`
-	ExceptFrom   *fsm.Peers     `json:"except_from"`
+	ExceptFrom   *fsm.Senders   `json:"except_from"`
 	CreatedAt    time.Time      `json:"created_at"`
 	StartsAt     time.Time      `json:"starts_at"`
 	EndsAt       time.Time      `json:"ends_at"`
@@ -42,7 +42,7 @@ type auditObject struct {
 	Subject auditTarget
 	// From is the cause of an exemption, or the peers of a block.
 	From struct {
-		fsm.Peers
+		fsm.Senders
 		Reason, Incident, Author, Block string
 		On                              auditTarget
 		Ports                           auditPorts
@@ -90,7 +90,7 @@ func (o *auditObject) block() *fsm.Block {
 			PublicOnly: o.PublicOnly, NewOnly: o.NewOnly, ExceptFrom: o.ExceptFrom,
 		},
 	}
-	if peers := o.From.Peers; peers.List != "" || len(peers.Prefixes) > 0 {
+	if peers := o.From.Senders; peers.List != "" || len(peers.Prefixes) > 0 {
 		b.From = &peers
 	}
 	if o.Holder != nil {

@@ -37,7 +37,7 @@ func TestWhatWasAgreedIsListed(t *testing.T) {
 	later := time.Unix(9_000_000, 0)
 	source := fsm.ListSource{URL: "https://feed.example/x?xxxxx", Sealed: "hush", Interval: time.Hour, MaxBytes: 1 << 20}
 	account := drop(fsm.Target{Account: "acme"})
-	visitor := &fsm.Peers{Prefixes: []netip.Prefix{netip.MustParsePrefix("198.51.100.7/32")}}
+	visitor := &fsm.Senders{Prefixes: []netip.Prefix{netip.MustParsePrefix("198.51.100.7/32")}}
 	toAccount := fsm.AddBlock{Target: fsm.Target{ToAccount: "acme"}, Terms: fsm.Terms{From: visitor}}
 	for name, c := range map[string]struct {
 		both, now, backup []fsm.Op

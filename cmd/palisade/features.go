@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/feature/checklist"
 	"github.com/palisade/palisade/feature/clock"
 	"github.com/palisade/palisade/feature/customer"
+	"github.com/palisade/palisade/feature/filters"
 	"github.com/palisade/palisade/feature/gate"
 	"github.com/palisade/palisade/feature/harms"
 	"github.com/palisade/palisade/feature/health"
@@ -27,7 +28,6 @@ import (
 	"github.com/palisade/palisade/feature/neutron"
 	"github.com/palisade/palisade/feature/notify"
 	"github.com/palisade/palisade/feature/owners"
-	"github.com/palisade/palisade/feature/peers"
 	"github.com/palisade/palisade/feature/profiles"
 	"github.com/palisade/palisade/feature/quota"
 	"github.com/palisade/palisade/feature/recipes"
@@ -49,7 +49,7 @@ func features() []feature.Feature {
 		allvms.New(), response.New(), antispoof.New(), apps.New(), billing.New(), customer.New(), gate.New(), health.New(), lists.New(),
 		move.New(), networks.New(), neutron.New(), notify.New(), owners.New(), quota.New(), recipes.New(), record.New(), report.New(),
 		sense.New(), spread.New(), successor.New(), timeline.New(), upgrade.New(), upstream.New(), watch.New(), keys.New(),
-		backups.New(), checklist.New(), clock.New(), profiles.New(), harms.New(), peers.New(),
+		backups.New(), checklist.New(), clock.New(), profiles.New(), harms.New(), filters.New(),
 	}
 }
 

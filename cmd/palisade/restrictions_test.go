@@ -44,7 +44,7 @@ func restrictEverything(t *testing.T) (*fsm.View, map[string][]fsm.NIC) {
 		f.Apply(fsm.PutObject{Kind: "app", ID: id, Data: `{"account":"ann","network":"10.64.1.0/24","links":[{"vm":"` + id + `","ports":[80]}]}`})
 		f.Apply(fsm.AddBlock{Target: fsm.Target{VM: id}, Terms: fsm.Terms{Kind: fsm.Gate}})
 		f.Apply(fsm.AddBlock{Target: fsm.Target{VM: id}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 1e6}, PublicOnly: true}})
-		office := &fsm.Peers{Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("2001:db8:f::1/128")}}
+		office := &fsm.Senders{Prefixes: []netip.Prefix{netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("2001:db8:f::1/128")}}
 		f.Apply(fsm.AddBlock{Target: fsm.Target{ToVM: id}, Terms: fsm.Terms{From: office, NewOnly: true}})
 		f.Apply(fsm.PutObject{Kind: "answer", ID: id, Data: `{"vm":"` + id + `","in_force":[{"kind":"sources","parameter":"192.0.2.9"}]}`})
 	}
@@ -58,9 +58,9 @@ func restrictEverything(t *testing.T) (*fsm.View, map[string][]fsm.NIC) {
 	f.Apply(fsm.DescribeList{Name: "cn"})
 	listed := fsm.AppendPacked(fsm.AppendPacked(nil, netip.MustParsePrefix("100.0.0.0/15")), netip.MustParsePrefix("2001:db9::/32"))
 	f.Apply(fsm.PatchList{Name: "cn", Add: listed})
-	f.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{From: &fsm.Peers{List: "cn"}, NewOnly: true}})
+	f.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{From: &fsm.Senders{List: "cn"}, NewOnly: true}})
 	f.Apply(fsm.AddBlock{Target: fsm.Target{ToAccount: "ann"},
-		Terms: fsm.Terms{Kind: fsm.Ports, Ports: ports, ExceptFrom: &fsm.Peers{List: "cn"}}})
+		Terms: fsm.Terms{Kind: fsm.Ports, Ports: ports, ExceptFrom: &fsm.Senders{List: "cn"}}})
 	closed := f.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Ports, Ports: ports}}).Block.ID
 	f.Apply(fsmtest.PutObject(fsm.ObjectException, "e1", fsm.Exception{Block: closed, VM: "venet"}, 0))
 	f.Apply(fsmtest.PutObject(fsm.ObjectException, "e2", fsm.Exception{Block: closed, Remote: "192.0.2.0/24"}, 0))

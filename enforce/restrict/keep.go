@@ -11,7 +11,7 @@ import (
 )
 
 // merge returns the wanted measures, followed by those of the record that must stay although the state lacks them.
-func (r *Restriction[T]) merge(wanted []Measure[T], c *Change, now time.Time) (all, kept []Measure[T]) {
+func (r *Enforcer[T]) merge(wanted []Measure[T], c *Change, now time.Time) (all, kept []Measure[T]) {
 	type identity struct{ vm, what, effect string }
 	before, replaced := map[identity]Measure[T]{}, map[identity]bool{}
 	for _, m := range r.record.Measures {
@@ -45,7 +45,7 @@ func (r *Restriction[T]) merge(wanted []Measure[T], c *Change, now time.Time) (a
 }
 
 // mustStay reports whether a measure that the state lacks stays in force.
-func (r *Restriction[T]) mustStay(m *Measure[T], c *Change, now time.Time) bool {
+func (r *Enforcer[T]) mustStay(m *Measure[T], c *Change, now time.Time) bool {
 	if _, _, lost := KeepUnknown(c.View, m.Index); lost && m.What != "" {
 		_, protected := c.View.ProtectedVMs()[m.VM]
 		return !protected

@@ -7,7 +7,7 @@ import (
 )
 
 // plan brings the record up to date, as far as the state may be trusted, and returns what the kernel must hold.
-func (r *Restriction[T]) plan(c *Change) (*outcome[T], error) {
+func (r *Enforcer[T]) plan(c *Change) (*outcome[T], error) {
 	next := &outcome[T]{plan: Plan[T]{Now: r.o.Now()}}
 	p, changed := &next.plan, r.record
 	s := &State{View: c.View, Local: &c.Local}
@@ -54,7 +54,7 @@ func (r *Restriction[T]) plan(c *Change) (*outcome[T], error) {
 }
 
 // planSaved completes a plan with the saved guests.
-func (r *Restriction[T]) planSaved(p *Plan[T], c *Change) {
+func (r *Enforcer[T]) planSaved(p *Plan[T], c *Change) {
 	p.Booting, p.Index = r.origin == booted || r.origin == hooked, r.record.Index
 	p.Guests = savedGuests(r.record.Guests, c, r.origin == booted)
 	p.Links = slices.Clone(p.Links)
@@ -65,7 +65,7 @@ func (r *Restriction[T]) planSaved(p *Plan[T], c *Change) {
 	}
 }
 
-func (r *Restriction[T]) decide(s *State) []Measure[T] {
+func (r *Enforcer[T]) decide(s *State) []Measure[T] {
 	if r.def.Precedes {
 		s.Elsewhere = r.ahead.find(s, r.roster.has)
 	}
@@ -77,7 +77,7 @@ func (r *Restriction[T]) decide(s *State) []Measure[T] {
 }
 
 // extraVMs returns the sorted ids of the VMs that count as this node's wherever they are.
-func (r *Restriction[T]) extraVMs(s *State) []string {
+func (r *Enforcer[T]) extraVMs(s *State) []string {
 	if r.def.Away != nil {
 		r.away = r.def.Away(s)
 	}
@@ -91,7 +91,7 @@ func (r *Restriction[T]) extraVMs(s *State) []string {
 }
 
 // followLinks returns the node's interfaces, with the times at which they have appeared.
-func (r *Restriction[T]) followLinks(p *Plan[T]) []Link {
+func (r *Enforcer[T]) followLinks(p *Plan[T]) []Link {
 	if len(p.Measures) == 0 {
 		r.links = nil
 		return nil

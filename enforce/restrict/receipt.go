@@ -78,25 +78,25 @@ func (o *outcome[T]) conclude(rules Rules, unhooked map[string]error, noDevices 
 }
 
 // Status returns how far the kernel is.
-func (r *Restriction[T]) Status() Status {
+func (r *Enforcer[T]) Status() Status {
 	s := r.outcome.Load().Status
 	s.Unsaved, _ = r.saver.problem.Load().(string)
 	return s
 }
 
 // Plan returns the plan that was last read back from the kernel. The caller must not change it.
-func (r *Restriction[T]) Plan() *Plan[T] { return &r.outcome.Load().plan }
+func (r *Enforcer[T]) Plan() *Plan[T] { return &r.outcome.Load().plan }
 
 // Broken returns why the kernel may not hold that plan any more, "" if it does.
-func (r *Restriction[T]) Broken() string { return r.outcome.Load().broken }
+func (r *Enforcer[T]) Broken() string { return r.outcome.Load().broken }
 
 // Problem names the VMs for which a measure is not in force, with the reason. It suits feature.Problem.
-func (r *Restriction[T]) Problem(time.Time) string {
+func (r *Enforcer[T]) Problem(time.Time) string {
 	return strings.Join(r.outcome.Load().unseen, "; ")
 }
 
 // Receipt completes the receipt of a block that the restriction enforces.
-func (r *Restriction[T]) Receipt(ctx context.Context, b *fsm.Block, report *fsm.BlockReport) {
+func (r *Enforcer[T]) Receipt(ctx context.Context, b *fsm.Block, report *fsm.BlockReport) {
 	o := r.outcome.Load()
 	why := cmp.Or(o.broken, o.open[b.ID])
 	if (b.State.Over() || b.Paused()) && slices.ContainsFunc(o.kept, func(m Measure[T]) bool { return m.Block == b.ID }) {
@@ -104,7 +104,7 @@ func (r *Restriction[T]) Receipt(ctx context.Context, b *fsm.Block, report *fsm.
 	}
 	report.Open = cmp.Or(why, report.Open)
 	report.Enforced = report.Enforced && why == "" && o.Index >= b.Index
-	if b.PeerList() != "" { // its rules also change with the list's content
+	if b.SenderList() != "" { // its rules also change with the list's content
 		report.Index = o.Index
 	}
 	dropped, _ := r.Dropped(ctx, b.ID) // the rest of the receipt holds without counters
@@ -112,12 +112,12 @@ func (r *Restriction[T]) Receipt(ctx context.Context, b *fsm.Block, report *fsm.
 }
 
 // Counters returns what the elements of a set have counted; nothing if the kernel has no such set.
-func (r *Restriction[T]) Counters(ctx context.Context, set string) (map[string]enforce.Counter, error) {
+func (r *Enforcer[T]) Counters(ctx context.Context, set string) (map[string]enforce.Counter, error) {
 	return r.o.Kernel.Counters(ctx, set)
 }
 
 // Dropped returns what Drop has counted under a name.
-func (r *Restriction[T]) Dropped(ctx context.Context, name string) (sum enforce.Counter, err error) {
+func (r *Enforcer[T]) Dropped(ctx context.Context, name string) (sum enforce.Counter, err error) {
 	counters, err := r.Counters(ctx, DropCounters(name).Name)
 	for _, c := range counters {
 		sum = sum.Plus(c)

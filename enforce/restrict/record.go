@@ -57,7 +57,7 @@ func withMarker(tables []table.Table, element string) []table.Table {
 }
 
 // read returns the saved record. Beside an error it returns the one before a damaged file, or an empty one.
-func (r *Restriction[T]) read(dir string) (saved record[T], err error) {
+func (r *Enforcer[T]) read(dir string) (saved record[T], err error) {
 	text, damaged, err := boot.ReadRestriction(dir, r.def.Table)
 	if errors.Is(err, boot.ErrNone) {
 		text, err = json.Marshal(saved)
@@ -73,7 +73,7 @@ func (r *Restriction[T]) read(dir string) (saved record[T], err error) {
 }
 
 // Boot replaces the tables by those for the saved measures. It needs neither Open nor a state, and uses no name of a VM's interface.
-func (r *Restriction[T]) Boot(ctx context.Context, k Kernel, dir string) (measures int, err error) {
+func (r *Enforcer[T]) Boot(ctx context.Context, k Kernel, dir string) (measures int, err error) {
 	saved, unreadable := r.read(dir)
 	guests := savedGuests(saved.Guests, &Change{}, true)
 	p := &Plan[T]{Measures: saved.Measures, Shared: saved.Shared, Guests: guests, Booting: true, Index: saved.Index, Now: time.Now()}
@@ -89,7 +89,7 @@ func (r *Restriction[T]) Boot(ctx context.Context, k Kernel, dir string) (measur
 }
 
 // adopt reads the record, and finds out whether the kernel's tables were written from it.
-func (r *Restriction[T]) adopt(ctx context.Context) error {
+func (r *Enforcer[T]) adopt(ctx context.Context) error {
 	sets, err := r.o.Kernel.Elements(ctx)
 	if err != nil {
 		return err
@@ -111,7 +111,7 @@ func (r *Restriction[T]) adopt(ctx context.Context) error {
 }
 
 // replaceRecord makes next the record, and has it saved if it differs. view is the state that it follows from, or nil.
-func (r *Restriction[T]) replaceRecord(next record[T], view *fsm.View) error {
+func (r *Enforcer[T]) replaceRecord(next record[T], view *fsm.View) error {
 	head, err := next.encode()
 	if err != nil {
 		return err
@@ -164,7 +164,7 @@ const (
 )
 
 // Save writes each new record to the disk until ctx ends, and the last one after that.
-func (r *Restriction[T]) Save(ctx context.Context) error {
+func (r *Enforcer[T]) Save(ctx context.Context) error {
 	for {
 		select {
 		case <-ctx.Done():
@@ -177,7 +177,7 @@ func (r *Restriction[T]) Save(ctx context.Context) error {
 }
 
 // saveNewest writes the newest record unless it is saved already, and returns the pause before the next write.
-func (r *Restriction[T]) saveNewest() time.Duration {
+func (r *Enforcer[T]) saveNewest() time.Duration {
 	text := r.saver.unsaved.Swap(nil)
 	if text == nil {
 		return 0

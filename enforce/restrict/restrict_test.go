@@ -48,7 +48,7 @@ var mute = restrict.Definition[struct{}]{
 
 // node runs the VMs a on tap1 and b on tap2, and has muted a.
 type node struct {
-	*restrict.Restriction[struct{}]
+	*restrict.Enforcer[struct{}]
 	t      *testing.T
 	ns     testnet.Namespace
 	dir    string
@@ -83,8 +83,8 @@ func newNode(t *testing.T) *node {
 func (n *node) restart() {
 	all := nft.NewTables(nft.Options{NetNS: n.ns.FD})
 	n.t.Cleanup(func() { _ = all.Close() })
-	n.Restriction, n.kernel = restrict.New(mute), all.Open("mute")
-	featuretest.Open(n.t, n.Restriction, restrict.Options{Kernel: n.kernel, Dir: n.dir})
+	n.Enforcer, n.kernel = restrict.New(mute), all.Open("mute")
+	featuretest.Open(n.t, n.Enforcer, restrict.Options{Kernel: n.kernel, Dir: n.dir})
 }
 
 func (n *node) boot() error {
@@ -114,7 +114,7 @@ func unreported(view *fsm.View, nics map[string][]fsm.NIC) restrict.Change {
 // mutes brings the kernel to a state, and checks which cards it mutes then.
 func (n *node) mutes(when string, c restrict.Change, want ...string) {
 	n.t.Helper()
-	featuretest.Sync(n.t, n.Restriction, c)
+	featuretest.Sync(n.t, n.Enforcer, c)
 	sets, err := n.kernel.Elements(n.t.Context())
 	if err != nil {
 		n.t.Fatal(err)
@@ -229,8 +229,8 @@ func TestABlockThatStartedWithoutALeaderDoesNotPause(t *testing.T) {
 	started := n.current()
 	started.Local.Started = map[string]struct{}{planned.ID: {}}
 	n.mutes("at its start", started, "tap1", "tap2")
-	n.Restriction = restrict.New(mute)
-	featuretest.Open(t, n.Restriction, restrict.Options{Kernel: n.kernel, Dir: n.dir, Now: func() time.Time { return starts }})
+	n.Enforcer = restrict.New(mute)
+	featuretest.Open(t, n.Enforcer, restrict.Options{Kernel: n.kernel, Dir: n.dir, Now: func() time.Time { return starts }})
 	n.mutes("before the leader starts it", n.current(), "tap1", "tap2")
 }
 
@@ -283,8 +283,8 @@ func TestAFeaturesOwnTroubleCostsNoReceipt(t *testing.T) {
 	troubled.Around = func(_ context.Context, _ *restrict.Plan[struct{}], write func() error) error {
 		return errors.Join(write(), errors.New("its file can't be read"))
 	}
-	n.Restriction = restrict.New(troubled)
-	featuretest.Open(t, n.Restriction, restrict.Options{Kernel: n.kernel, Dir: n.dir})
+	n.Enforcer = restrict.New(troubled)
+	featuretest.Open(t, n.Enforcer, restrict.Options{Kernel: n.kernel, Dir: n.dir})
 	n.mutes("all the same", featuretest.Current(n.state.View(), swapped), "tap2")
 	if r, warning := n.receipt(), n.Status().Warning; !r.Enforced || !strings.Contains(warning, "can't be read") {
 		t.Errorf("the receipt is %+v, and the node says %q", r, warning)

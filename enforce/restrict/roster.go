@@ -21,7 +21,7 @@ type roster struct {
 }
 
 // noteTouched must be called with every change, before that replaces r.last.
-func (r *Restriction[T]) noteTouched(c *Change) {
+func (r *Enforcer[T]) noteTouched(c *Change) {
 	touched := &r.roster.touched
 	touched.All = touched.All || c.Reset || r.localChanged(c) || r.expired()
 	touched.Note(r.last.View, c.View, c.Events)
@@ -93,7 +93,7 @@ func (l *roster) updateGuests(s *State, touched []string, links []Link) (same bo
 
 // toDecide returns the VMs for Definition.Decide: the touched ones, and those that the last measures name. Any other VM has added nothing
 // to these measures, and would add nothing now.
-func (r *Restriction[T]) toDecide(touched []string) []string {
+func (r *Enforcer[T]) toDecide(touched []string) []string {
 	if len(touched) == len(r.roster.ids) {
 		return touched
 	}

@@ -13,7 +13,7 @@ import (
 )
 
 func TestRoundsEqualAFullComputation(t *testing.T) {
-	featuretest.CheckRounds(t, func() *restrict.Restriction[struct{}] { return restrict.New(mute) })
+	featuretest.CheckRounds(t, func() *restrict.Enforcer[struct{}] { return restrict.New(mute) })
 }
 
 func TestARoundReadsOnlyTheVMsThatAreTouchedOrHaveAMeasure(t *testing.T) {

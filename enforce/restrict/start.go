@@ -14,7 +14,7 @@ import (
 
 // Start changes the record and the tables for a VM that starts with these NICs while no agent runs. Its interfaces lose the measures of
 // earlier VMs. If the restriction enforces blocks, they get the VM's saved ones. Start is used instead of Open, and needs no state.
-func (r *Restriction[T]) Start(ctx context.Context, o Options, id string, nics []fsm.NIC) error {
+func (r *Enforcer[T]) Start(ctx context.Context, o Options, id string, nics []fsm.NIC) error {
 	r.o = o
 	if err := r.adopt(ctx); err != nil || r.origin == foreign || len(r.record.Measures) == 0 {
 		return err

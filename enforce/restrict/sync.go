@@ -15,9 +15,9 @@ import (
 	"github.com/palisade/palisade/internal/node/links"
 )
 
-// Restriction keeps the tables of one Definition in the kernel. Sync, Check and Count must be called one at a time, after Open. The other
+// Enforcer keeps the tables of one Definition in the kernel. Sync, Check and Count must be called one at a time, after Open. The other
 // methods are safe for concurrent use.
-type Restriction[T any] struct {
+type Enforcer[T any] struct {
 	def Definition[T]
 	o   Options
 
@@ -39,23 +39,23 @@ type Restriction[T any] struct {
 }
 
 // New returns a restriction for feature.Parts. It starts nothing.
-func New[T any](d Definition[T]) *Restriction[T] {
-	r := &Restriction[T]{def: d, families: map[table.Family]error{}, saver: saver{wake: make(chan struct{}, 1)}}
+func New[T any](d Definition[T]) *Enforcer[T] {
+	r := &Enforcer[T]{def: d, families: map[table.Family]error{}, saver: saver{wake: make(chan struct{}, 1)}}
 	r.dirty.Store(true)
 	r.outcome.Store(&outcome[T]{})
 	return r
 }
 
 // Names returns those of the definition.
-func (r *Restriction[T]) Names() Names { return r.def.Names }
+func (r *Enforcer[T]) Names() Names { return r.def.Names }
 
 // Enforces reports whether the restriction gives the receipt of a block.
-func (r *Restriction[T]) Enforces(b *fsm.Block) bool {
+func (r *Enforcer[T]) Enforces(b *fsm.Block) bool {
 	return r.def.Enforces != nil && r.def.Enforces(b)
 }
 
 // Open connects the restriction to a node. It changes nothing.
-func (r *Restriction[T]) Open(o Options) {
+func (r *Enforcer[T]) Open(o Options) {
 	r.o = o
 	o.Links.SubscribeUntil(o.Done, func(changes []links.Change) {
 		if slices.ContainsFunc(changes, links.Change.Rewired) {
@@ -66,7 +66,7 @@ func (r *Restriction[T]) Open(o Options) {
 }
 
 // Sync brings the kernel to a state, as far as that may be trusted. It takes microseconds if nothing has changed for these tables.
-func (r *Restriction[T]) Sync(ctx context.Context, c Change) error {
+func (r *Enforcer[T]) Sync(ctx context.Context, c Change) error {
 	if r.def.Precedes {
 		r.ahead.follow(&c, r.Enforces)
 	}
@@ -91,12 +91,12 @@ func (r *Restriction[T]) Sync(ctx context.Context, c Change) error {
 }
 
 // current reports whether measures may follow from a state: all VMs here are known, and no later state has been in the kernel.
-func (r *Restriction[T]) current(c *Change) bool {
+func (r *Enforcer[T]) current(c *Change) bool {
 	return c.Local.Reported && (c.CaughtUp || c.View.Index() >= max(r.o.Floor, r.record.Index, 1))
 }
 
 // localChanged reports whether a change has any news that the log does not bring.
-func (r *Restriction[T]) localChanged(c *Change) bool {
+func (r *Enforcer[T]) localChanged(c *Change) bool {
 	for range enforce.Changed(r.last.Local.NICs, c.Local.NICs, fsm.SameNICs) {
 		return true
 	}
@@ -106,14 +106,14 @@ func (r *Restriction[T]) localChanged(c *Change) bool {
 	return c.CaughtUp != r.last.CaughtUp || c.Local.Reported != r.last.Local.Reported || !maps.Equal(c.Local.Started, r.last.Local.Started)
 }
 
-func (r *Restriction[T]) expired() bool { return !r.expires.IsZero() && !r.o.Now().Before(r.expires) }
+func (r *Enforcer[T]) expired() bool { return !r.expires.IsZero() && !r.o.Now().Before(r.expires) }
 
-func (r *Restriction[T]) reads(c *Change, o *fsm.Object) bool {
+func (r *Enforcer[T]) reads(c *Change, o *fsm.Object) bool {
 	return o.Kind == fsm.ObjectNetwork || r.def.Reads != nil && r.def.Reads(&State{View: c.View, Local: &c.Local}, o)
 }
 
 // concerns reports whether the tables may have to change.
-func (r *Restriction[T]) concerns(c *Change) bool {
+func (r *Enforcer[T]) concerns(c *Change) bool {
 	plan := r.Plan()
 	switch {
 	case c.Reset, r.localChanged(c), r.expired():
@@ -172,7 +172,7 @@ func exemptsHere[T any](view *fsm.View, e *fsm.Event, plan *Plan[T]) bool {
 }
 
 // outdated reports whether a change of any VM or node has outdated a measure.
-func (r *Restriction[T]) outdated(c *Change) bool {
+func (r *Enforcer[T]) outdated(c *Change) bool {
 	if !slices.ContainsFunc(c.Events, func(e *fsm.Event) bool { return e.VM != nil || e.Node != nil }) {
 		return false
 	}
@@ -206,7 +206,7 @@ func guestHasMAC(view *fsm.View, mac fsm.MAC, guests map[string]Guest) bool {
 }
 
 // round computes the tables anew, and writes what differs.
-func (r *Restriction[T]) round(ctx context.Context, c *Change) error {
+func (r *Enforcer[T]) round(ctx context.Context, c *Change) error {
 	if r.origin == unread {
 		if err := r.adopt(ctx); err != nil {
 			return err
@@ -236,7 +236,7 @@ func (r *Restriction[T]) round(ctx context.Context, c *Change) error {
 }
 
 // expireAt asks for the next round at a time, or for none if that is zero.
-func (r *Restriction[T]) expireAt(t time.Time) {
+func (r *Enforcer[T]) expireAt(t time.Time) {
 	if r.timer != nil {
 		r.timer.Stop()
 	}
@@ -247,7 +247,7 @@ func (r *Restriction[T]) expireAt(t time.Time) {
 }
 
 // write brings the kernel to a plan, and publishes the outcome once the tables were read back.
-func (r *Restriction[T]) write(ctx context.Context, next *outcome[T]) error {
+func (r *Enforcer[T]) write(ctx context.Context, next *outcome[T]) error {
 	rules, err := r.apply(ctx, r.o.Kernel, &next.plan, marker(r.record.sum, r.origin))
 	if unfinished, ok := errors.AsType[*table.UnfinishedError](err); ok {
 		rules.await(unfinished.Sets, next.plan.Now)
@@ -277,7 +277,7 @@ func (r *Rules) await(sets []string, now time.Time) {
 }
 
 // applyAll is apply for callers without a next round: it also finishes the gradual sets.
-func (r *Restriction[T]) applyAll(ctx context.Context, k Kernel, p *Plan[T], mark string) error {
+func (r *Enforcer[T]) applyAll(ctx context.Context, k Kernel, p *Plan[T], mark string) error {
 	for {
 		_, err := r.apply(ctx, k, p, mark)
 		if _, unfinished := errors.AsType[*table.UnfinishedError](err); !unfinished {
@@ -287,7 +287,7 @@ func (r *Restriction[T]) applyAll(ctx context.Context, k Kernel, p *Plan[T], mar
 }
 
 // apply renders a plan, and writes those of its tables whose family the kernel has.
-func (r *Restriction[T]) apply(ctx context.Context, k Kernel, p *Plan[T], mark string) (rules Rules, err error) {
+func (r *Enforcer[T]) apply(ctx context.Context, k Kernel, p *Plan[T], mark string) (rules Rules, err error) {
 	if len(p.Measures) == 0 {
 		return rules, k.Apply(ctx)
 	}
@@ -310,7 +310,7 @@ func (r *Restriction[T]) apply(ctx context.Context, k Kernel, p *Plan[T], mark s
 }
 
 // Check returns an error if another program has changed the tables. The next Sync repairs them.
-func (r *Restriction[T]) Check(ctx context.Context) error {
+func (r *Enforcer[T]) Check(ctx context.Context) error {
 	err := r.o.Kernel.Check(ctx)
 	if err != nil {
 		r.lose(err)
@@ -319,7 +319,7 @@ func (r *Restriction[T]) Check(ctx context.Context) error {
 }
 
 // lose withdraws all receipts until the next round has succeeded.
-func (r *Restriction[T]) lose(why error) {
+func (r *Enforcer[T]) lose(why error) {
 	r.dirty.Store(true)
 	now := *r.outcome.Load()
 	now.broken = cmp.Or(now.broken, why.Error())
@@ -327,16 +327,16 @@ func (r *Restriction[T]) lose(why error) {
 }
 
 // Refresh asks for a new round, because an input of Decide other than the state has changed. Only Definition.Count may call it.
-func (r *Restriction[T]) Refresh() {
+func (r *Enforcer[T]) Refresh() {
 	r.dirty.Store(true)
 	r.o.Wake()
 }
 
 // Recorded returns the measures of the last round, or those that an earlier process has saved. Only Definition.Decide may call it.
-func (r *Restriction[T]) Recorded() []Measure[T] { return r.record.Measures }
+func (r *Enforcer[T]) Recorded() []Measure[T] { return r.record.Measures }
 
 // Count lets the feature read counters.
-func (r *Restriction[T]) Count(ctx context.Context) {
+func (r *Enforcer[T]) Count(ctx context.Context) {
 	if r.def.Count != nil {
 		r.def.Count(ctx)
 	}

@@ -167,8 +167,8 @@ func checkBlock(view *fsm.View, id string) error {
 		return api.Refuse(wire.CodeNotFound, "there is no block %s", api.Echo(id))
 	case !b.Target.AllVMs || b.State.Over():
 		return api.Refuse(wire.CodeConflict, "%s is over, or is not on all VMs; only such blocks have exceptions", b.ID)
-	case b.HasPeers():
-		return api.Refuse(wire.CodeConflict, "%s keeps out a list; to spare a VM: palisade exemption add VM --list %s", b.ID, b.PeerList())
+	case b.IsFilter():
+		return api.Refuse(wire.CodeConflict, "%s keeps out a list; to spare a VM: palisade exemption add VM --list %s", b.ID, b.SenderList())
 	}
 	return nil
 }

@@ -33,7 +33,7 @@ type blockOnAll struct {
 // detail returns nil if no block on all VMs is active.
 func detail(ctx context.Context, f api.Fleet, vm *fsm.VM) *blocksOnAll {
 	view := f.View()
-	blocks := slices.DeleteFunc(slices.Collect(view.ActiveOn(fsm.Target{AllVMs: true})), (*fsm.Block).HasPeers)
+	blocks := slices.DeleteFunc(slices.Collect(view.ActiveOn(fsm.Target{AllVMs: true})), (*fsm.Block).IsFilter)
 	if len(blocks) == 0 || isBilling(ctx, f) {
 		return nil
 	}

@@ -21,7 +21,7 @@ import (
 // bed is a node whose kernel follows a state that the test writes. Its uplink is a veth, as the interfaces of its VMs are.
 type bed struct {
 	*testnet.Net
-	*restrict.Restriction[terms]
+	*restrict.Enforcer[terms]
 	options restrict.Options
 	t       *testing.T
 	fleet   *apitest.Fleet
@@ -45,8 +45,8 @@ func newBed(t *testing.T) *bed {
 }
 
 func (b *bed) restart() {
-	b.Restriction = newRestriction()
-	featuretest.Open(b.t, b.Restriction, b.options)
+	b.Enforcer = newRestriction()
+	featuretest.Open(b.t, b.Enforcer, b.options)
 }
 
 func (b *bed) run(id string, nic fsm.NIC) {
@@ -65,7 +65,7 @@ func (b *bed) sees(names ...string) {
 
 func (b *bed) reconcile() {
 	b.t.Helper()
-	featuretest.Sync(b.t, b.Restriction, featuretest.Current(b.fleet.View(), b.nics))
+	featuretest.Sync(b.t, b.Enforcer, featuretest.Current(b.fleet.View(), b.nics))
 }
 
 func (b *bed) except(e fsm.Exception) {
@@ -169,7 +169,7 @@ func TestAVMThatStartedWithoutTheAgentStaysClosed(t *testing.T) {
 	b.sees("up0", "vnet1", "rt0", "vnet2")
 	b.restart()
 	for range 2 {
-		featuretest.Sync(t, b.Restriction, restrict.Change{View: b.fleet.View(), CaughtUp: true})
+		featuretest.Sync(t, b.Enforcer, restrict.Change{View: b.fleet.View(), CaughtUp: true})
 		b.check("while the hypervisor hangs", from(b.Blocked, b.Innocent, b.Routed))
 		b.now = b.now.Add(restrict.ClaimTime)
 	}
@@ -182,7 +182,7 @@ func TestAKeptBlockSparesProtectedVMs(t *testing.T) {
 	b.fleet.Apply(fsm.DeleteProtected{VM: "bridged"})
 	b.fleet.Apply(closePort(fsm.Out))
 	b.reconcile()
-	featuretest.Sync(t, b.Restriction, featuretest.Current(backup, b.nics))
+	featuretest.Sync(t, b.Enforcer, featuretest.Current(backup, b.nics))
 	b.check("in a fleet that was set back", from(b.Innocent, b.Routed))
 }
 

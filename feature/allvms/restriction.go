@@ -35,18 +35,18 @@ type (
 	plan    = restrict.Plan[terms]
 )
 
-func newRestriction() *restrict.Restriction[terms] {
+func newRestriction() *restrict.Enforcer[terms] {
 	return restrict.New(restrict.Definition[terms]{
 		Names:  restrict.Names{Table: "allvms", Label: "allvms", Title: "blocks on all VMs"},
 		Decide: decide, Render: render, NamedIn: (*terms).openedFor,
-		Enforces: func(b *fsm.Block) bool { return b.Target.AllVMs && !b.HasPeers() },
+		Enforces: func(b *fsm.Block) bool { return b.Target.AllVMs && !b.IsFilter() },
 		Reads:    func(_ *restrict.State, o *fsm.Object) bool { return o.Kind == fsm.ObjectException },
 	})
 }
 
 // decide returns a measure for each block on all VMs, with its exemptions on this node.
 func decide(s *restrict.State) (measures []measure) {
-	for _, b := range slices.DeleteFunc(s.InForce(fsm.Target{AllVMs: true}), (*fsm.Block).HasPeers) {
+	for _, b := range slices.DeleteFunc(s.InForce(fsm.Target{AllVMs: true}), (*fsm.Block).IsFilter) {
 		_, what := api.EffectOf(b)
 		m := restrict.OfBlock(b, "", what, terms{Direction: b.Direction, Ports: b.Ports, Rate: b.Rate})
 		if b.PublicOnly {

@@ -22,7 +22,7 @@ type antiSpoofer struct {
 	node                     string
 	view                     func() *fsm.View
 	log                      *slog.Logger
-	tables                   *restrict.Restriction[terms]
+	tables                   *restrict.Enforcer[terms]
 	vms, partly              prometheus.Gauge
 	packets, bytes, failures prometheus.Counter
 	readings                 readings // only for count: the last counters; nil before the first reading

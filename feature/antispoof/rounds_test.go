@@ -10,7 +10,7 @@ import (
 )
 
 func TestRoundsEqualAFullComputation(t *testing.T) {
-	featuretest.CheckRounds(t, func() *restrict.Restriction[terms] {
+	featuretest.CheckRounds(t, func() *restrict.Enforcer[terms] {
 		return newAntiSpoofer(feature.Node{Log: slog.New(slog.DiscardHandler)}).tables
 	})
 }

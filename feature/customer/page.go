@@ -103,7 +103,7 @@ func (v *visit) page(ctx context.Context) *accountPage {
 	slices.SortFunc(v.vms, func(a, b *fsm.VM) int { return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID)) })
 	v.addThings(ctx)
 	v.addBlocks(v.addIncidents())
-	v.addPeerBlocks()
+	v.addFilters()
 	planned := v.addExemptions() || len(v.out.Planned) > 0
 	v.addQuotas(ctx)
 	v.sum()

@@ -37,7 +37,7 @@ type (
 )
 
 type gates struct {
-	*restrict.Restriction[terms]
+	*restrict.Enforcer[terms]
 	clock func() time.Time
 
 	mu       sync.Mutex
@@ -47,7 +47,7 @@ type gates struct {
 
 func newGates(clock func() time.Time) *gates {
 	g := &gates{clock: clock, demands: map[string]*demand{}}
-	g.Restriction = restrict.New(restrict.Definition[terms]{
+	g.Enforcer = restrict.New(restrict.Definition[terms]{
 		Names:  restrict.Names{Table: "gate", Label: "gate", Title: "gates before VMs"},
 		Decide: g.decide, Render: render, Count: g.adapt,
 		Enforces: func(b *fsm.Block) bool { return b.Kind == fsm.Gate },

@@ -10,6 +10,6 @@ import (
 )
 
 func TestRoundsEqualAFullComputation(t *testing.T) {
-	featuretest.CheckRounds(t, func() *restrict.Restriction[terms] { return newGates(time.Now).Restriction },
+	featuretest.CheckRounds(t, func() *restrict.Enforcer[terms] { return newGates(time.Now).Enforcer },
 		fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Gate}})
 }

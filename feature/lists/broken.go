@@ -28,7 +28,7 @@ func broken(v *fsm.View, name string, set fsm.PrefixSet, text *parser) (found ob
 		if reason := loss(v, b, set, text); reason != "" {
 			found = append(found, conflict(reason))
 		}
-		if living := v.LivingIn(old, set); living != "" && !b.HasPeers() {
+		if living := v.LivingIn(old, set); living != "" && !b.IsFilter() {
 			found = append(found, conflict(fmt.Sprintf("block %s holds the list, and the new content has %s", b.ID, living)))
 		}
 	}
@@ -88,7 +88,7 @@ type change struct {
 
 // loss explains why new content for the list that a block uses needs force. It returns "" if it needs none.
 func loss(v *fsm.View, user *fsm.Block, updated fsm.PrefixSet, text *parser) string {
-	_, old, _ := v.List(cmp.Or(user.Target.List, user.PeerList()))
+	_, old, _ := v.List(cmp.Or(user.Target.List, user.SenderList()))
 	if updated.Hash() == old.Hash() {
 		return ""
 	}

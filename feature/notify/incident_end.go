@@ -28,7 +28,7 @@ func (e *Occurrence) setEnd(view *fsm.View, i *incident.Incident) {
 	secrets := customers.ReadSecrets(view)
 	e.secretBlock = !slices.ContainsFunc(ids, func(id string) bool {
 		b, _ := view.Block(id)
-		return !b.HasPeers() && secrets.Of(b, e.Owner) != customers.Confidential
+		return !b.IsFilter() && secrets.Of(b, e.Owner) != customers.Confidential
 	})
 }
 

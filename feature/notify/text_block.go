@@ -31,7 +31,7 @@ func (w words) ofBlock(e *Occurrence, values map[string]string) string {
 		end = "extended"
 	case e.Type == blockEnded && e.By == fsm.ByNoConfirmation:
 		first = unconfirmed
-	case e.Type == blockEnded && e.By == fsm.ByReassignment && e.block != nil && e.block.HasPeers():
+	case e.Type == blockEnded && e.By == fsm.ByReassignment && e.block != nil && e.block.IsFilter():
 		first = "block_ended left"
 	case e.Type == blockEnded && e.By == fsm.ByReassignment:
 		first = reassigned

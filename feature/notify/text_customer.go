@@ -64,7 +64,7 @@ func factsOf(view *fsm.View, e *Occurrence) *customerFacts {
 }
 
 // restricts reports whether a policy's block is on the customer, and not on their attackers.
-func restricts(b *fsm.Block) bool { return !b.Target.Prefix.IsValid() && !b.HasPeers() }
+func restricts(b *fsm.Block) bool { return !b.Target.Prefix.IsValid() && !b.IsFilter() }
 
 func closedForAll(view *fsm.View, e *Occurrence) bool {
 	target := fsm.Target{VM: e.VM}

@@ -26,7 +26,7 @@ func (w words) staffEffect(b *fsm.Block) string {
 	if b == nil {
 		return w["state unknown"]
 	}
-	if b.NewOnly && !b.HasPeers() {
+	if b.NewOnly && !b.IsFilter() {
 		return w["state new only"]
 	}
 	effect, _ := api.EffectOf(b)
@@ -38,8 +38,8 @@ func (w words) staffEffect(b *fsm.Block) string {
 	values := map[string]string{
 		"ports": text.FirstFew(ports, maxPorts, ", "), "rate": w.staffRate(b.Rate), "direction": w["direction "+string(b.Direction)],
 	}
-	if b.HasPeers() {
-		return w.peersEffect(&effect, values)
+	if b.IsFilter() {
+		return w.filterEffect(&effect, values)
 	}
 	out := w.fill("state "+string(b.Kind), values)
 	if b.PublicOnly {
@@ -48,7 +48,7 @@ func (w words) staffEffect(b *fsm.Block) string {
 	return out
 }
 
-func (w words) peersEffect(e *wire.Effect, values map[string]string) string {
+func (w words) filterEffect(e *wire.Effect, values map[string]string) string {
 	key, peers := "state from", e.From
 	switch {
 	case e.ExceptFrom != nil:
@@ -60,8 +60,8 @@ func (w words) peersEffect(e *wire.Effect, values map[string]string) string {
 	}
 	values["peers"] = w["list"] + " " + peers.List
 	if peers.List == "" {
-		const maxPeers = 3
-		values["peers"] = text.FirstFew(peers.Prefixes, maxPeers, ", ")
+		const maxSenders = 3
+		values["peers"] = text.FirstFew(peers.Prefixes, maxSenders, ", ")
 	}
 	return w.fill(key, values)
 }

@@ -133,7 +133,7 @@ func (f *fleet) blocks(vm string) string {
 func (f *fleet) dropped() string {
 	synctest.Wait()
 	var out []string
-	for b := range f.View().PeerBlocks() {
+	for b := range f.View().Filters() {
 		out = append(out, fmt.Sprint(b.Target.ToVM, " ", b.From.Prefixes))
 	}
 	return strings.Join(out, ", ")
@@ -471,7 +471,7 @@ func TestOnlySourcesThatAreNotForgedAreDropped(t *testing.T) {
 			}
 			f.incident("i1", "vm-1", "flood_in", true)
 			synctest.Wait()
-			for b := range f.View().PeerBlocks() {
+			for b := range f.View().Filters() {
 				if a := responses(f.View())["i1"]; a.State != stateOver || !b.EndsAt.Equal(a.Until) {
 					t.Errorf("the block ends at %v, and the response is %+v", b.EndsAt, a)
 				}

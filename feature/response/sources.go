@@ -15,7 +15,7 @@ func (w *worker) dropSources(ctx context.Context, id string, step int, sources [
 		a.Why = "no sources: the addresses of all main sources may be forged, or can't be blocked"
 		return nil
 	}
-	op := fsm.AddBlock{Target: fsm.Target{ToVM: a.VM}, Terms: fsm.Terms{From: &fsm.Peers{Prefixes: sources}}}
+	op := fsm.AddBlock{Target: fsm.Target{ToVM: a.VM}, Terms: fsm.Terms{From: &fsm.Senders{Prefixes: sources}}}
 	refused, err := w.addBlock(ctx, id, step, op, a)
 	if refused != nil {
 		a.Why = fmt.Sprintf("no %s: %s", kindSources, refused)
@@ -26,7 +26,7 @@ func (w *worker) dropSources(ctx context.Context, id string, step int, sources [
 // liftSources returns the ops that lift the open blocks of a response's steps of kind sources.
 func liftSources(view *fsm.View, a *Response) (ops []fsm.Op) {
 	for _, id := range a.Blocks {
-		if b, known := view.Block(id); known && b.HasPeers() && !b.State.Over() {
+		if b, known := view.Block(id); known && b.IsFilter() && !b.State.Over() {
 			ops = append(ops, fsm.LiftBlock{ID: id})
 		}
 	}

@@ -73,7 +73,7 @@ func (b *belongings) permissions(vm *fsm.VM) (names []string) {
 	if len(b.view.MovableExemptions(vm.ID)) > 0 {
 		names = append(names, "exemptions")
 	}
-	if len(b.view.MovablePeerBlocks(vm.ID)) > 0 {
+	if len(b.view.MovableFilters(vm.ID)) > 0 {
 		names = append(names, "blocks with peers")
 	}
 	return names

@@ -68,7 +68,7 @@ func keptInMove(view *fsm.View, vm *fsm.VM) (kept []string) {
 			kept = append(kept, "block "+b.ID)
 		}
 	}
-	for _, b := range view.MovablePeerBlocks(vm.ID) {
+	for _, b := range view.MovableFilters(vm.ID) {
 		if b.Revision <= vm.ServiceMove.Index {
 			kept = append(kept, "block "+b.ID)
 		}

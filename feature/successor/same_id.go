@@ -42,7 +42,7 @@ func reusedIDs(view *fsm.View, now time.Time) (out []Successor) {
 		if len(p.Declared) > 0 {
 			s.Settings = append(s.Settings, "declared addresses")
 		}
-		if slices.ContainsFunc(view.MovablePeerBlocks(vm.ID), func(b *fsm.Block) bool { return isUpTo(b, p.LastBlock) }) {
+		if slices.ContainsFunc(view.MovableFilters(vm.ID), func(b *fsm.Block) bool { return isUpTo(b, p.LastBlock) }) {
 			s.Settings = append(s.Settings, "blocks with peers")
 		}
 		for _, ref := range p.Settings {

@@ -58,11 +58,11 @@ func TestADecisionAboutADeletedVMWithAReusedIDIsAboutItsSuccessor(t *testing.T) 
 }
 
 func (b *bed) keepVisitorFrom(vm string) {
-	visitor := &fsm.Peers{Prefixes: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}}
+	visitor := &fsm.Senders{Prefixes: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}}
 	b.Apply(fsm.AddBlock{Target: fsm.Target{ToVM: vm}, Terms: fsm.Terms{From: visitor}})
 }
 
-func TestTheQuestionAboutAReusedIDNamesBlocksWithPeers(t *testing.T) {
+func TestTheQuestionAboutAReusedIDNamesFilters(t *testing.T) {
 	run(t, func(b *bed) {
 		b.see("pve-100", "web", 1, "192.0.2.1")
 		old := b.Apply(fsm.DeclareVM{ID: "pve-100", Owner: "ann"}).VM

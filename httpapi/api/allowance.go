@@ -24,7 +24,7 @@ const (
 	objectsPercentForBilling, objectsPerVM = 95, 2
 
 	// The fleet has room for 1,000 blocks with peers. Operators leave a part of it to each other, and to admins and policies.
-	peerBlocksOfOperator, peerBlocksForOperators = 600, 800
+	filtersOfOperator, filtersForOperators = 600, 800
 
 	// Operators can declare VMs and addresses while the fleet has fewer than these.
 	vmsForOperators, addressesForOperators = 200_000, 1_000_000
@@ -89,7 +89,7 @@ func (p *MistakeCheck) Repeats(earlier fsm.Result) {
 			key := usageKey{fsm.UsageBlocks, b.Actor}
 			a.repeated[key] = a.repeated[key].Add(fsm.Usage{Count: 1, Bytes: b.NoteBytes()})
 			a.onTarget[b.Target] = a.blocksOn(b.Target) - 1
-			if b.HasPeers() {
+			if b.IsFilter() {
 				a.peerBlocks--
 			}
 		}
@@ -104,12 +104,12 @@ func (p *MistakeCheck) TakeAllowance(op fsm.Op) *wire.Problem {
 	}
 	switch op := op.(type) {
 	case fsm.AddBlock:
-		return a.addBlock(p.resolve(op.Target), a.caller.Actor, len(op.Note)+len(op.PublicNote), op.HasPeers())
+		return a.addBlock(p.resolve(op.Target), a.caller.Actor, len(op.Note)+len(op.PublicNote), op.IsFilter())
 	case fsm.Unblock:
 		return a.unblock(op)
 	case fsm.UndoUnblock:
 		if b, known := a.view.Block(op.ID); known && b.State.Over() {
-			return a.addBlock(b.Target, b.Actor, b.NoteBytes(), b.HasPeers())
+			return a.addBlock(b.Target, b.Actor, b.NoteBytes(), b.IsFilter())
 		}
 	case fsm.PatchBlock:
 		if b, known := a.view.Block(op.ID); known {
@@ -178,12 +178,12 @@ func (a *allowance) blocksOn(t fsm.Target) int {
 	return n
 }
 
-func (a *allowance) addBlock(t fsm.Target, actor string, noteBytes int, hasPeers bool) *wire.Problem {
+func (a *allowance) addBlock(t fsm.Target, actor string, noteBytes int, isFilter bool) *wire.Problem {
 	if a.blocksOn(t) >= maxOnTarget {
 		return Refuse(wire.CodeConflict, "%s has %d open blocks on %s, which is the limit; lift some first", a.caller.Actor, maxOnTarget, t)
 	}
-	if hasPeers {
-		if refused := a.addPeerBlock(); refused != nil {
+	if isFilter {
+		if refused := a.addFilter(); refused != nil {
 			return refused
 		}
 	}
@@ -194,9 +194,9 @@ func (a *allowance) addBlock(t fsm.Target, actor string, noteBytes int, hasPeers
 	return nil
 }
 
-func (a *allowance) addPeerBlock() *wire.Problem {
+func (a *allowance) addFilter() *wire.Problem {
 	own, all := a.peerBlocks, a.peerBlocks
-	for b := range a.view.PeerBlocks() {
+	for b := range a.view.Filters() {
 		if vm, known := a.view.VM(b.Target.ToVM); known && vm.Archived() {
 			continue
 		}
@@ -205,11 +205,11 @@ func (a *allowance) addPeerBlock() *wire.Problem {
 		}
 	}
 	switch {
-	case own >= peerBlocksOfOperator:
+	case own >= filtersOfOperator:
 		return Refuse(wire.CodeConflict, "%s has %d blocks with peers, which is the limit; lift some first",
-			a.caller.Actor, peerBlocksOfOperator)
-	case all >= peerBlocksForOperators:
-		return Refuse(wire.CodeConflict, "the fleet has %d blocks with peers; only an admin can add more", peerBlocksForOperators)
+			a.caller.Actor, filtersOfOperator)
+	case all >= filtersForOperators:
+		return Refuse(wire.CodeConflict, "the fleet has %d blocks with peers; only an admin can add more", filtersForOperators)
 	}
 	a.peerBlocks++
 	return nil

@@ -99,10 +99,10 @@ func AddOp(c *Caller, b *wire.BlockRequest) (op fsm.AddBlock, p *wire.Problem) {
 	if op.Target, p = ParseBlockTarget("body.target", b.Target); p != nil {
 		return op, p
 	}
-	if op.From, p = parsePeers("from", b.From); p != nil {
+	if op.From, p = parseSenders("from", b.From); p != nil {
 		return op, p
 	}
-	if op.ExceptFrom, p = parsePeers("except_from", b.ExceptFrom); p != nil {
+	if op.ExceptFrom, p = parseSenders("except_from", b.ExceptFrom); p != nil {
 		return op, p
 	}
 	if b.Rate != nil {

@@ -41,7 +41,7 @@ func PrefixText(p netip.Prefix) string {
 func WireTerms(t fsm.Terms) wire.Terms {
 	out := wire.Terms{
 		Kind: string(t.Kind), Direction: string(t.Direction), Ports: Each(t.Ports, wirePort), PublicOnly: t.PublicOnly, NewOnly: t.NewOnly,
-		From: wirePeers(t.From), ExceptFrom: wirePeers(t.ExceptFrom),
+		From: wireSenders(t.From), ExceptFrom: wireSenders(t.ExceptFrom),
 	}
 	if t.Rate != (fsm.Rate{}) {
 		out.Rate = &wire.Rate{BitsPerSecond: t.Rate.Bits, PacketsPerSecond: t.Rate.Packets}

@@ -86,7 +86,7 @@ func (c *ownerChange) compareSettings() {
 }
 
 func (c *ownerChange) compareBlocks() {
-	before, after := c.before.Holding(c.old), c.after.Holding(c.vm)
+	before, after := c.before.ApplyingTo(c.old), c.after.ApplyingTo(c.vm)
 	has := func(all []*fsm.Block, b *fsm.Block) bool {
 		return slices.ContainsFunc(all, func(other *fsm.Block) bool { return other.ID == b.ID })
 	}

@@ -42,7 +42,7 @@ func EffectOf(b *fsm.Block) (wire.Effect, string) {
 func wireEffect(e *fsm.Effect, all []netip.Prefix) wire.Effect {
 	b := e.Block
 	out := wire.Effect{Kind: string(b.Kind), Direction: string(b.Direction), Ports: Each(b.Ports, wirePort), PublicOnly: b.PublicOnly}
-	out.NewOnly, out.From, out.ExceptFrom = b.NewOnly, wirePeers(b.From), wirePeers(b.ExceptFrom)
+	out.NewOnly, out.From, out.ExceptFrom = b.NewOnly, wireSenders(b.From), wireSenders(b.ExceptFrom)
 	if b.Kind == fsm.Limit || b.Kind == fsm.Gate && b.Rate.Packets > 0 {
 		out.Rate = &wire.Rate{BitsPerSecond: b.Rate.Bits, PacketsPerSecond: b.Rate.Packets}
 	}
@@ -61,8 +61,8 @@ func wireEffect(e *fsm.Effect, all []netip.Prefix) wire.Effect {
 
 // effectText says in English what an effect of the block is, for example "mail out closed".
 func effectText(b *fsm.Block, e *wire.Effect) string {
-	if b.HasPeers() {
-		return peersText(e)
+	if b.IsFilter() {
+		return filterText(e)
 	}
 	var text string
 	switch b.Kind {

@@ -86,7 +86,7 @@ var folders = []folder{
 	{"feature/neutron", features, "learns from OpenStack's Neutron who holds which address"},
 	{"feature/notify", features, "notifications by e-mail, SMS, chat and webhook"},
 	{"feature/owners", features, "records who had which VM and address, and when"},
-	{"feature/peers", features, "blocks that keep some senders away from a VM, an account or all VMs"},
+	{"feature/filters", features, "blocks that keep some senders away from a VM, an account or all VMs"},
 	{"feature/profiles", features, "the names, e-mail addresses and languages of accounts"},
 	{"feature/quota", features, "counts public traffic, enforces traffic quotas, and writes statements"},
 	{"feature/recipes", features, "named templates for blocks"},

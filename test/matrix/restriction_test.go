@@ -18,8 +18,8 @@ import (
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/feature/allvms"
 	"github.com/palisade/palisade/feature/antispoof"
+	"github.com/palisade/palisade/feature/filters"
 	"github.com/palisade/palisade/feature/gate"
-	"github.com/palisade/palisade/feature/peers"
 	"github.com/palisade/palisade/feature/quota"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -100,7 +100,7 @@ func newRestrictingNode(t *testing.T, guests []*cards.Guest) *restrictingNode {
 	}
 	tables, now := nft.NewTables(nft.Options{NetNS: n.ns.FD}), func() time.Time { return n.now }
 	t.Cleanup(func() { _ = tables.Close() })
-	for _, f := range []feature.Feature{allvms.New(), peers.New(), antispoof.New(), gate.New(), quota.New()} {
+	for _, f := range []feature.Feature{allvms.New(), filters.New(), antispoof.New(), gate.New(), quota.New()} {
 		parts := f.New(featuretest.Node(n.fleet, feature.Node{DataDir: t.TempDir(), Now: now}))
 		maps.Copy(n.answers, parts.Answers)
 		for _, r := range parts.Restrictions {
@@ -121,7 +121,7 @@ func (n *restrictingNode) impose(pairs cards.Pairs) {
 			cards.PublicLimit:  fsm.AddBlock{Target: fsm.Target{VM: vm}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: rate, PublicOnly: true}},
 			cards.Gate:         fsm.AddBlock{Target: fsm.Target{VM: vm}, Terms: fsm.Terms{Kind: fsm.Gate, Rate: rate}},
 			cards.AntiSpoofing: fsm.DeclareVM{ID: vm, SourceGuard: fsm.SourceOn},
-			cards.Attackers: fsm.AddBlock{Target: fsm.Target{ToVM: vm}, Terms: fsm.Terms{From: &fsm.Peers{Prefixes: []netip.Prefix{
+			cards.Attackers: fsm.AddBlock{Target: fsm.Target{ToVM: vm}, Terms: fsm.Terms{From: &fsm.Senders{Prefixes: []netip.Prefix{
 				netip.PrefixFrom(remote[0], 32), netip.PrefixFrom(remote[1], 128),
 			}}}},
 		}[p.Name]

@@ -12,8 +12,8 @@ import (
 
 // Effect says in a sentence what a block does.
 func Effect(t Texts, b *fsm.Block) string {
-	if b.HasPeers() {
-		return peersEffect(t, b)
+	if b.IsFilter() {
+		return filterEffect(t, b)
 	}
 	var text string
 	switch direction := string(b.Direction); b.Kind {
@@ -37,8 +37,8 @@ func Effect(t Texts, b *fsm.Block) string {
 	return text
 }
 
-// peersEffect is Effect for a block with peers. It does not name them.
-func peersEffect(t Texts, b *fsm.Block) string {
+// filterEffect is Effect for a block with peers. It does not name them.
+func filterEffect(t Texts, b *fsm.Block) string {
 	e, _ := api.EffectOf(b)
 	switch {
 	case b.ExceptFrom != nil:

@@ -46,7 +46,7 @@ func duplicatesOf(v *fsm.View, b *fsm.Block) (found []*fsm.Block) {
 	for other := range v.ActiveOn(b.Target) {
 		scope := fsm.Cause{Ports: other.Ports, Direction: other.Direction}
 		asStrict := other.Kind == b.Kind && other.Rate == b.Rate && (b.PublicOnly || !other.PublicOnly)
-		if b.HasPeers() || other.HasPeers() {
+		if b.IsFilter() || other.IsFilter() {
 			asStrict = fsm.SameTerms(other.Terms, b.Terms)
 		}
 		if other.ID != b.ID && asStrict && scope.Opens(b.Direction, b.Ports...) {

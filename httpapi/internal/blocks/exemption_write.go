@@ -86,9 +86,9 @@ func checkCanApply(v *fsm.View, op fsm.GrantExemption) *wire.Problem {
 		return nil
 	}
 	blocks := v.BlocksUsingList(l.Name)
-	onlyPeers := len(blocks) > 0 && !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return !b.HasPeers() })
+	onlyFilters := len(blocks) > 0 && !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return !b.IsFilter() })
 	switch {
-	case op.Subject.Prefix.IsValid() && onlyPeers:
+	case op.Subject.Prefix.IsValid() && onlyFilters:
 		return api.RefuseField("body.list", l.Name, "is used only by blocks with peers, and no address can be exempt from those; "+
 			"protect the address, take it off the list, or block the list itself instead")
 	case op.Subject.Prefix.IsValid(), !l.Source.OutsideOnly:
@@ -103,7 +103,7 @@ func checkCanApply(v *fsm.View, op fsm.GrantExemption) *wire.Problem {
 	if slices.ContainsFunc(addressesOf(v, subject), content.Overlaps) { // it got the address after the last load
 		return nil
 	}
-	if onlyPeers {
+	if onlyFilters {
 		return api.RefuseField("body.list", l.Name, "is blocked only for single VMs or accounts, so this exemption would change nothing; "+
 			"lift such a block instead")
 	}

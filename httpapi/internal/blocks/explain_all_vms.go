@@ -28,8 +28,8 @@ func closedForAllVMs(v *fsm.View, request fsm.Packet) *fsm.Block {
 			opens := func(x *fsm.Exemption) bool { return x.AppliesTo(b) && x.From.Opens(direction, port) }
 			applies := b.State == fsm.BlockActive && (b.Direction == direction || b.Direction == fsm.Both)
 			closes := slices.ContainsFunc(b.Ports, covers)
-			if b.HasPeers() {
-				_, listed, _ := v.List(b.PeerList())
+			if b.IsFilter() {
+				_, listed, _ := v.List(b.SenderList())
 				passesAsReply := b.NewOnly && i > 0
 				closes = listed.Overlaps(single) && (closes || b.Kind == fsm.Drop && !passesAsReply)
 			}

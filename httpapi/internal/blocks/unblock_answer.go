@@ -90,7 +90,7 @@ func outlasting(ctx context.Context, v *fsm.View, b *fsm.Block) (others []wire.O
 		longer := b.State == fsm.BlockPending || other.EndsAt.IsZero() || other.EndsAt.After(b.EndsAt)
 		covers := other.Kind.CutsOff() || other.Kind == b.Kind && slices.Equal(other.Ports, b.Ports)
 		covers = covers && (b.NewOnly || !other.NewOnly)
-		if b.HasPeers() || other.HasPeers() {
+		if b.IsFilter() || other.IsFilter() {
 			covers = fsm.SameTerms(other.Terms, b.Terms)
 		}
 		if other.ID != b.ID && longer && covers && api.CallerMayRead(ctx, other) && len(others) < limit {

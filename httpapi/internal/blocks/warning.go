@@ -48,8 +48,8 @@ func (s *Resource) shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
 	if v.WatchOnly() && !b.State.Over() {
 		return blockWarning{text: "the fleet only watches, so this block touches no packet; to enforce: palisade watch-only off"}
 	}
-	if b.HasPeers() && !b.State.Over() {
-		return peersWarning(v, b)
+	if b.IsFilter() && !b.State.Over() {
+		return filterWarning(v, b)
 	}
 	if p := b.Target.Prefix; p.IsValid() && v.Private(p) && !b.State.Over() {
 		return blockWarning{wire.WarnPrivate, api.PrivateText(p, api.UsersOf(v, p))}

@@ -67,7 +67,7 @@ func standingBlocks(view *fsm.View) map[string]*fsm.Block {
 	}
 	for _, b := range slices.AppendSeq(slices.Collect(view.OpenOnLists()), view.OpenOn(fsm.Target{AllVMs: true})) {
 		if rule := ruleOf(b); !named[b] && b.EndsAt.IsZero() && rule.find(view) == b {
-			name := fmt.Sprintf("%.40s-%.6s", cmp.Or(b.Target.List, b.PeerList(), "all-vms"), hash(rule))
+			name := fmt.Sprintf("%.40s-%.6s", cmp.Or(b.Target.List, b.SenderList(), "all-vms"), hash(rule))
 			for byName[name] != nil {
 				name += "x"
 			}

@@ -62,10 +62,10 @@ func (q *BlockSearch) Finds(v *fsm.View, b *fsm.Block) bool {
 	}
 	t := b.Target.Receiver()
 	if q.prefix.IsValid() {
-		if t.Prefix.IsValid() && t.Prefix.Overlaps(q.prefix) || b.HasPeers() && slices.ContainsFunc(b.Peers().Prefixes, q.prefix.Overlaps) {
+		if t.Prefix.IsValid() && t.Prefix.Overlaps(q.prefix) || b.IsFilter() && slices.ContainsFunc(b.Senders().Prefixes, q.prefix.Overlaps) {
 			return true
 		}
-		if _, set, ok := v.List(cmp.Or(t.List, b.PeerList())); ok && set.Overlaps(q.prefix) {
+		if _, set, ok := v.List(cmp.Or(t.List, b.SenderList())); ok && set.Overlaps(q.prefix) {
 			return true
 		}
 	}
@@ -89,7 +89,7 @@ func (q *BlockSearch) Finds(v *fsm.View, b *fsm.Block) bool {
 // blockHas reports whether a text in lower case matches the block's own texts, except its note.
 func blockHas(v *fsm.View, b *fsm.Block, text string) bool {
 	t := b.Target.Receiver()
-	for _, s := range [...]string{b.ID, t.VM, t.Account, t.List, b.PeerList(), b.Reason, b.Actor} {
+	for _, s := range [...]string{b.ID, t.VM, t.Account, t.List, b.SenderList(), b.Reason, b.Actor} {
 		if api.ContainsFold(s, text) {
 			return true
 		}

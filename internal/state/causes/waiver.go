@@ -41,7 +41,7 @@ func Waivers(view *fsm.View, e *fsm.Exemption, end time.Time) (all []Waiver) {
 	standing.EndsAt, standing.NewBlocksOnly = time.Time{}, false
 	for _, b := range view.BlocksReaching(e.Subject) {
 		startedBefore := b.State == fsm.BlockActive && b.Since().Before(e.EndsAt)
-		if b.HasPeers() { // it restricts nobody
+		if b.IsFilter() { // it restricts nobody
 			continue
 		}
 		if !standing.AppliesTo(b) || e.NewBlocksOnly && startedBefore || isGone(view, b.Target.VM) {

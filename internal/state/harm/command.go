@@ -20,7 +20,7 @@ func addBlock(b *fsm.Block, start, end time.Time) string {
 		return ""
 	}
 	line := "palisade block add " + TargetArguments(b.Target.Receiver()) + " --reason " + shellescape.Quote(b.Reason)
-	line += peerFlags("from", b.From) + peerFlags("except-from", b.ExceptFrom)
+	line += senderFlags("from", b.From) + senderFlags("except-from", b.ExceptFrom)
 	if b.Kind != fsm.Drop {
 		line += " --kind " + string(b.Kind)
 	}
@@ -53,7 +53,7 @@ func addBlock(b *fsm.Block, start, end time.Time) string {
 	return line + portFlags(b.Ports) + timeFlag("at", start) + timeFlag("until", end)
 }
 
-func peerFlags(name string, peers *fsm.Peers) string {
+func senderFlags(name string, peers *fsm.Senders) string {
 	if peers == nil {
 		return ""
 	}

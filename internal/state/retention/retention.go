@@ -30,6 +30,6 @@ func (p *Policy) HasSettings(vm *fsm.VM) bool {
 	hasOwner := vm.Owner != "" && platform.Of(vm.Owner) == "" && !ofIncus
 	declared := len(vm.Declared) > 0 || vm.SourceGuard != fsm.SourceInherit || vm.DoNotBlockUntil.After(p.view.Time())
 	_, replaced := shared.Replacement(p.view, vm.ID)
-	settings := len(objects.SettingsOf(p.view, vm.ID)) + len(p.view.MovableExemptions(vm.ID)) + len(p.view.MovablePeerBlocks(vm.ID))
+	settings := len(objects.SettingsOf(p.view, vm.ID)) + len(p.view.MovableExemptions(vm.ID)) + len(p.view.MovableFilters(vm.ID))
 	return (hasOwner || declared || settings > 0) && !replaced
 }

@@ -37,10 +37,10 @@ func TestEverySettingCounts(t *testing.T) {
 	}
 }
 
-func TestABlockWithPeersIsASetting(t *testing.T) {
+func TestAFilterIsASetting(t *testing.T) {
 	s := fsmtest.New(t)
 	vm := s.Apply(fsm.DeclareVM{ID: "web"}).VM
-	visitor := &fsm.Peers{Prefixes: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}}
+	visitor := &fsm.Senders{Prefixes: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}}
 	s.Apply(fsm.AddBlock{Target: fsm.Target{ToVM: vm.ID}, Terms: fsm.Terms{From: visitor}})
 	if !New(s.View()).HasSettings(vm) {
 		t.Error("the VM has no settings")

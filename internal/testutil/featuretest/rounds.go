@@ -22,7 +22,7 @@ import (
 
 // CheckRounds makes random changes, with blocks like the given ones. After each few, a restriction that has followed the events must have
 // the plan and the tables of one that reads the whole state in each round.
-func CheckRounds[T any](t *testing.T, newRestriction func() *restrict.Restriction[T], blocks ...fsm.AddBlock) {
+func CheckRounds[T any](t *testing.T, newRestriction func() *restrict.Enforcer[T], blocks ...fsm.AddBlock) {
 	t.Helper()
 	const seeds, steps = 4, 100
 	now, withMeasures := time.Now(), 0
@@ -90,11 +90,11 @@ func syncBoth[T any](t *testing.T, feed *follow.Feed, state *fsmtest.State, c re
 }
 
 type recorded[T any] struct {
-	*restrict.Restriction[T]
+	*restrict.Enforcer[T]
 	kernel *Kernel
 }
 
-func openRecorded[T any](t *testing.T, r *restrict.Restriction[T], now time.Time) recorded[T] {
+func openRecorded[T any](t *testing.T, r *restrict.Enforcer[T], now time.Time) recorded[T] {
 	t.Helper()
 	kernel := &Kernel{}
 	Open(t, r, restrict.Options{Kernel: kernel, Now: func() time.Time { return now }})

@@ -115,7 +115,7 @@ type BlockAddCmd struct {
 	WhileHeld     *bool  `negatable:"" help:"For a customer's address: end automatically when it goes to another customer. On by default, except for the reason legal, and for addresses that only billing knows; --no-while-held turns it off."`
 	Force         bool   `help:"Allow a block that is wider than the settings allow, or that cuts off an administrator. Needs the role admin."`
 	Upstream      bool   `help:"Make routers outside of the fleet discard packets to TARGET, too, if an attack fills the uplink."`
-	PeerFlags
+	FilterFlags
 	Waiting
 }
 
@@ -163,7 +163,7 @@ func (c *BlockAddCmd) Run(ctx context.Context, g *cli.Globals) error {
 		req.Direction = cmp.Or(c.Direction, "out")
 	}
 	req.Target.AllVMs = c.AllVMs
-	if err := c.addPeers(&req); err != nil {
+	if err := c.addFilter(&req); err != nil {
 		return err
 	}
 	if c.In != "" {
@@ -300,7 +300,7 @@ func (c *BlockLsCmd) noteOthers(ctx context.Context, t console.Terminal, api *cl
 	if wantsPast := c.State != "active" && c.State != "pending"; wantsPast && !c.List && !t.JSON() {
 		t.Note("for past blocks on accounts, networks and lists that include it: palisade history %s\n", cli.Cell(c.Target))
 	}
-	if others, _ := peerBlocks(ctx, api, c.target(c.Target)); len(others) > 0 && !t.JSON() { // the list is right without them
+	if others, _ := openFilters(ctx, api, c.target(c.Target)); len(others) > 0 && !t.JSON() { // the list is right without them
 		t.Note("These blocks keep senders away from %s:%s\n", cli.Cell(c.Target), blockLines(others))
 	}
 	r, err := api.Restriction(ctx, c.target(c.Target))

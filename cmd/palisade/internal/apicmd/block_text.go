@@ -53,7 +53,7 @@ func what(b *client.Block) string {
 	}
 	switch {
 	case b.HasPeers():
-		words = append(words, peerWords(b.Terms))
+		words = append(words, filterWords(b.Terms))
 	case b.NewOnly:
 		words = append(words, "new-only")
 	case b.Direction != "both":
@@ -221,7 +221,7 @@ func printBlocksCSV(t console.Terminal, blocks []client.Block) error {
 		}
 		switch {
 		case b.HasPeers():
-			b.Direction = peerWords(b.Terms)
+			b.Direction = filterWords(b.Terms)
 		case b.NewOnly:
 			b.Direction = "new-only"
 		}

@@ -136,9 +136,9 @@ func printHolds(t console.Terminal, e *client.Explanation) error {
 		t.Note("exempt: %s\n", exemptionLine(&e.Exemptions[i]))
 	}
 	if len(e.Holds) == 0 {
-		switch _, hasPeers := e.Details["peers"]; {
+		switch _, isFilter := e.Details["peers"]; {
 		case restricted:
-		case hasPeers:
+		case isFilter:
 			cli.Printf(t, "no block restricts VM %s\n", cli.Cell(e.VM))
 		default:
 			cli.Printf(t, "no block applies to VM %s\n", cli.Cell(e.VM))

@@ -25,7 +25,7 @@ type UnblockCmd struct {
 // Run implements the command.
 func (c *UnblockCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	if c.Bans || c.Actor != "" || c.VMs {
-		if c.liftsByPeers() {
+		if c.liftsFilter() {
 			return cli.Usagef("--bans, --actor and --vms lift no block with peers")
 		}
 		return (&BlockLiftCmd{IDs: []string{c.Target}, UnblockFlags: c.UnblockFlags}).Run(ctx, t, api)
@@ -33,7 +33,7 @@ func (c *UnblockCmd) Run(ctx context.Context, t console.Terminal, api *client.Cl
 	if err := c.check(); err != nil {
 		return err
 	}
-	id, err := c.chooseByPeers(ctx, t, api)
+	id, err := c.chooseFilter(ctx, t, api)
 	if id != "" {
 		c.From = "" // it has named peers, and the whole block is meant
 	} else if err == nil {
@@ -85,8 +85,8 @@ func (c *UnblockCmd) choose(ctx context.Context, t console.Terminal, api *client
 		return "", fmt.Errorf("no block is on exactly %s, so nothing was lifted. It is covered by:%s\nTo free only %[1]s, add --only",
 			name, blockLines(wider))
 	case len(exact) == 0:
-		others, _ := peerBlocks(ctx, api, c.target(c.Target)) // only for the hint
-		return "", fmt.Errorf("no block is on exactly %s%s, so nothing was lifted%s", name, c.withReason(), peerBlocksHint(others))
+		others, _ := openFilters(ctx, api, c.target(c.Target)) // only for the hint
+		return "", fmt.Errorf("no block is on exactly %s%s, so nothing was lifted%s", name, c.withReason(), filtersHint(others))
 	case !t.JSON():
 		if err := printBlocks(t, exact, "all", time.Now()); err != nil {
 			return "", err

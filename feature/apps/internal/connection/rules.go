@@ -16,7 +16,7 @@ import (
 // connectionRules drop the packets that a VM sends to a linked app, so that they never leave the node without encryption. The link still
 // gets them, because its packet socket reads them before nftables does. If the VM migrates, its new node sets the rules first.
 type connectionRules struct {
-	*restrict.Restriction[connectionAnswers]
+	*restrict.Enforcer[connectionAnswers]
 }
 
 // connectionAnswers are the packets from a TCP port of a VM to the network of an app.

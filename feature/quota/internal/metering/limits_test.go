@@ -116,7 +116,7 @@ func TestAPortStaysClosedWhenItsVMStartsWithoutTheAgent(t *testing.T) {
 		b.fleet.Apply(fsm.ObserveVM{ID: "web", Node: "n1", Phase: fsm.PhaseRemoved, Epoch: 1})
 		delete(n.nics, "web")
 		b.reconcile()
-		offline := func() (*restrict.Restriction[ruleTerms], restrict.Options) {
+		offline := func() (*restrict.Enforcer[ruleTerms], restrict.Options) {
 			tables := nft.NewTables(nft.Options{NetNS: b.Host.NS.FD})
 			t.Cleanup(func() { _ = tables.Close() })
 			log := slog.New(slog.DiscardHandler)

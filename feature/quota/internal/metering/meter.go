@@ -27,7 +27,7 @@ const ReadEvery = 5 * time.Second
 // Meter books the counters of public traffic in the ledger.
 type Meter struct {
 	node    feature.Node
-	Tables  *restrict.Restriction[ruleTerms]
+	Tables  *restrict.Enforcer[ruleTerms]
 	Reader  *ledger.Reader
 	booked  chan struct{} // wakes ReportGrowth
 	Attacks ledger.AttackLog

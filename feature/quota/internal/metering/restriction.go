@@ -27,7 +27,7 @@ type (
 	plan    = restrict.Plan[ruleTerms]
 )
 
-func (m *Meter) newRestriction() *restrict.Restriction[ruleTerms] {
+func (m *Meter) newRestriction() *restrict.Enforcer[ruleTerms] {
 	return restrict.New(restrict.Definition[ruleTerms]{
 		Names:  restrict.Names{Table: "traffic", Label: "traffic", Title: "counters of public traffic"},
 		Decide: decide, Render: render, Reads: m.reads, Around: m.around, Count: m.Count, Precedes: true,

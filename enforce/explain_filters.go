@@ -7,17 +7,17 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// ofPeers finds the blocks with peers that apply to a packet on its way into a VM of this node, which has the packet's destination.
-func (e *explainer) ofPeers(vm *fsm.VM, addr netip.Addr) {
+// ofFilters finds the blocks with peers that apply to a packet on its way into a VM of this node, which has the packet's destination.
+func (e *explainer) ofFilters(vm *fsm.VM, addr netip.Addr) {
 	if !e.filtered(vm) {
 		return
 	}
-	for _, b := range e.view.PeerBlocksOf(vm) {
+	for _, b := range e.view.FiltersOf(vm) {
 		if !e.local.inForce(b) {
 			continue
 		}
 		if !e.view.SparedFrom(b, vm) {
-			e.addPeers(b, guestAddress{vm.ID, addr})
+			e.addFilter(b, guestAddress{vm.ID, addr})
 			continue
 		}
 		for _, x := range e.view.ExemptionsOf(vm) {
@@ -28,18 +28,18 @@ func (e *explainer) ofPeers(vm *fsm.VM, addr netip.Addr) {
 	}
 }
 
-func (e *explainer) addPeers(b *fsm.Block, to guestAddress) {
+func (e *explainer) addFilter(b *fsm.Block, to guestAddress) {
 	if slices.ContainsFunc(e.holds, func(h explained) bool { return h.Block == b.ID }) {
 		return
 	}
-	h := explained{target: b.Target, rank: rankIdle, ExplainedHold: fsm.ExplainedHold{
+	h := explained{target: b.Target, rank: rankIdle, ExplainedBlock: fsm.ExplainedBlock{
 		Block: b.ID, Kind: b.Kind, Direction: fsm.In, By: to.addr.String() + " of VM " + to.vm, Since: b.Since(),
 	}}
 	if b.State == fsm.BlockPending {
 		h.Started, h.Since = true, b.StartsAt
 	}
 	for other := range e.vmsAt(netip.PrefixFrom(to.addr, to.addr.BitLen())) {
-		if other.ID != to.vm && other.State != fsm.VMGone && !slices.Contains(e.view.PeerBlocksOf(other), b) {
+		if other.ID != to.vm && other.State != fsm.VMGone && !slices.Contains(e.view.FiltersOf(other), b) {
 			h.only = to
 		}
 	}
@@ -49,8 +49,8 @@ func (e *explainer) addPeers(b *fsm.Block, to guestAddress) {
 	case b.Kind == fsm.Ports && !e.toPorts(b):
 	case !source.IsValid():
 		e.say("block " + b.ID + " depends on the sender, which is not given")
-	case e.isPeer(b, source) == (b.ExceptFrom != nil):
-	case e.passesPeers(b, source):
+	case e.isNamedSender(b, source) == (b.ExceptFrom != nil):
+	case e.passesFilter(b, source):
 		e.say("protected senders pass block " + b.ID)
 	case b.ExceptFrom != nil:
 		drop(rankPorts, "this port is open only to the senders that the block names")
@@ -66,15 +66,15 @@ func (e *explainer) addPeers(b *fsm.Block, to guestAddress) {
 	e.holds = append(e.holds, h)
 }
 
-func (e *explainer) isPeer(b *fsm.Block, a netip.Addr) bool {
-	_, listed, _ := e.view.List(b.PeerList())
-	named := slices.ContainsFunc(b.Peers().Prefixes, func(p netip.Prefix) bool { return p.Contains(a) })
+func (e *explainer) isNamedSender(b *fsm.Block, a netip.Addr) bool {
+	_, listed, _ := e.view.List(b.SenderList())
+	named := slices.ContainsFunc(b.Senders().Prefixes, func(p netip.Prefix) bool { return p.Contains(a) })
 	return named || listed.Overlaps(netip.PrefixFrom(a, a.BitLen()))
 }
 
-// passesPeers reports whether a sender is protected from a block. Link-local senders and the like don't reach ports that are open only to
+// passesFilter reports whether a sender is protected from a block. Link-local senders and the like don't reach ports that are open only to
 // some peers, or every neighbour could.
-func (e *explainer) passesPeers(b *fsm.Block, a netip.Addr) bool {
+func (e *explainer) passesFilter(b *fsm.Block, a netip.Addr) bool {
 	protected := e.view.ProtectedPrefixes()
 	if b.ExceptFrom != nil {
 		protected = e.view.OwnProtectedPrefixes()

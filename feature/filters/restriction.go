@@ -1,4 +1,4 @@
-package peers
+package filters
 
 import (
 	"cmp"
@@ -35,16 +35,16 @@ type (
 )
 
 type enforcer struct {
-	*restrict.Restriction[terms]
+	*restrict.Enforcer[terms]
 	packed packedLists
 }
 
 func newEnforcer() *enforcer {
 	e := &enforcer{}
-	e.Restriction = restrict.New(restrict.Definition[terms]{
+	e.Enforcer = restrict.New(restrict.Definition[terms]{
 		Names:  restrict.Names{Table: "peers", Label: "peers", Title: "blocks with peers"},
 		Decide: decide, Share: e.packed.share, Render: (&renderer{}).render, Precedes: true,
-		Enforces: (*fsm.Block).HasPeers,
+		Enforces: (*fsm.Block).IsFilter,
 	})
 	return e
 }
@@ -52,7 +52,7 @@ func newEnforcer() *enforcer {
 // decide returns a measure for each block on all VMs, and one for each VM of each other block, wherever that VM runs.
 func decide(s *restrict.State) (measures []measure) {
 	for _, b := range s.InForce(fsm.Target{AllVMs: true}) {
-		if b.HasPeers() {
+		if b.IsFilter() {
 			m := measureOf(b, "")
 			m.Exempt = exemptFrom(s, b)
 			measures = append(measures, m)
@@ -69,8 +69,8 @@ func decide(s *restrict.State) (measures []measure) {
 
 func measureOf(b *fsm.Block, vm string) measure {
 	_, what := api.EffectOf(b)
-	return measure{VM: vm, Block: b.ID, What: what, Effect: fmt.Sprint(b.Peers().Prefixes), Terms: terms{
-		Prefixes: b.Peers().Prefixes, List: b.PeerList(), Except: b.ExceptFrom != nil, Ports: b.Ports, NewOnly: b.NewOnly,
+	return measure{VM: vm, Block: b.ID, What: what, Effect: fmt.Sprint(b.Senders().Prefixes), Terms: terms{
+		Prefixes: b.Senders().Prefixes, List: b.SenderList(), Except: b.ExceptFrom != nil, Ports: b.Ports, NewOnly: b.NewOnly,
 		OfOneVM: b.Target.ToVM != "",
 		// Only a neighbour can stack tags. A response to an attack from outside must not cut off a customer who uses them.
 		PassTags: b.Incident != "",

@@ -1,4 +1,4 @@
-package peers
+package filters
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 // oldSources enforces the policy step "sources" as it was stored before format 18: as addresses in a response, and not as a block. Such a
 // response stays in force after an upgrade or a restore. The tables and the saved measures keep the name that those releases gave them.
 type oldSources struct {
-	*restrict.Restriction[netip.Prefix]
+	*restrict.Enforcer[netip.Prefix]
 }
 
 func newOldSources() oldSources {

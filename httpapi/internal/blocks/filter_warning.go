@@ -9,9 +9,9 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// peersWarning returns the warning about an open block with peers.
-func peersWarning(v *fsm.View, b *fsm.Block) blockWarning {
-	_, listed, isList := v.List(b.PeerList())
+// filterWarning returns the warning about an open block with peers.
+func filterWarning(v *fsm.View, b *fsm.Block) blockWarning {
+	_, listed, isList := v.List(b.SenderList())
 	switch hasVMs := len(slices.Collect(v.Receivers(b.Target))) > 0; {
 	case b.Target.ToVM != "" && !hasVMs:
 		return blockWarning{wire.WarnTargetGone, fmt.Sprintf("VM %s is gone: this drops nothing unless it comes back", b.Target.ToVM)}
@@ -28,7 +28,7 @@ func peersWarning(v *fsm.View, b *fsm.Block) blockWarning {
 	}
 	switch ipv4, ipv6 := has("0.0.0.0/0"), has("::/0"); {
 	case !ipv4 && !ipv6:
-		return blockWarning{text: "list " + b.PeerList() + " is empty, so these ports are closed for everybody"}
+		return blockWarning{text: "list " + b.SenderList() + " is empty, so these ports are closed for everybody"}
 	case !ipv6:
 		return blockWarning{text: "only IPv4 addresses are named, so these ports are closed for all of IPv6"}
 	case !ipv4:

@@ -14,25 +14,25 @@ import (
 	"github.com/palisade/palisade/internal/util/networks"
 )
 
-// PeerFlags has the flags of "block add" that name where packets come from.
-type PeerFlags struct {
+// FilterFlags has the flags of "block add" that name where packets come from.
+type FilterFlags struct {
 	From           []string `sets:"from" xor:"peers" placeholder:"ADDRESS" help:"Drop only what this address or CIDR sends to the VM or account that is TARGET. Can be repeated."`
 	FromList       string   `sets:"from" xor:"peers" placeholder:"LIST" help:"Like --from, for the addresses of a list. Also with --all-vms."`
 	ExceptFrom     []string `sets:"except_from" xor:"peers" placeholder:"ADDRESS" help:"With --port: close the ports of the VM or account for all but this address or CIDR. Can be repeated."`
 	ExceptFromList string   `sets:"except_from" xor:"peers" placeholder:"LIST" help:"Like --except-from, for the addresses of a list."`
 }
 
-// peersOf returns nil if neither prefixes nor a list are given.
-func peersOf(prefixes []string, list string) *wire.Peers {
+// sendersOf returns nil if neither prefixes nor a list are given.
+func sendersOf(prefixes []string, list string) *wire.Peers {
 	if len(prefixes) == 0 && list == "" {
 		return nil
 	}
 	return &wire.Peers{Prefixes: prefixes, List: list}
 }
 
-// addPeers turns a request into one for a block with peers, if the flags name any.
-func (c *BlockAddCmd) addPeers(req *client.BlockRequest) error {
-	req.From, req.ExceptFrom = peersOf(c.From, c.FromList), peersOf(c.ExceptFrom, c.ExceptFromList)
+// addFilter turns a request into one for a block with peers, if the flags name any.
+func (c *BlockAddCmd) addFilter(req *client.BlockRequest) error {
+	req.From, req.ExceptFrom = sendersOf(c.From, c.FromList), sendersOf(c.ExceptFrom, c.ExceptFromList)
 	switch {
 	case req.From == nil && req.ExceptFrom == nil:
 		return nil
@@ -45,8 +45,8 @@ func (c *BlockAddCmd) addPeers(req *client.BlockRequest) error {
 	return nil
 }
 
-// peerWords describes the peers of a block as the flags do.
-func peerWords(t wire.Terms) string {
+// filterWords describes the peers of a block as the flags do.
+func filterWords(t wire.Terms) string {
 	switch {
 	case t.ExceptFrom != nil:
 		return "except from " + t.ExceptFrom.String()
@@ -56,9 +56,9 @@ func peerWords(t wire.Terms) string {
 	return "from " + t.From.String()
 }
 
-// namedPeers returns the peers that the flags of an unblock name. --from can also name a block, so it counts only with addresses.
-func (c *UnblockCmd) namedPeers() (from, exceptFrom *wire.Peers) {
-	return peersOf(sortedPrefixes(c.From), c.FromList), peersOf(sortedPrefixes(c.ExceptFrom), c.ExceptFromList)
+// namedSenders returns the peers that the flags of an unblock name. --from can also name a block, so it counts only with addresses.
+func (c *UnblockCmd) namedSenders() (from, exceptFrom *wire.Peers) {
+	return sendersOf(sortedPrefixes(c.From), c.FromList), sendersOf(sortedPrefixes(c.ExceptFrom), c.ExceptFromList)
 }
 
 // sortedPrefixes returns addresses and CIDRs with commas in between as the API shows them, or nil if one is not valid.
@@ -78,34 +78,34 @@ func sortedPrefixes(given string) (all []string) {
 	return slices.Compact(all)
 }
 
-func samePeers(named, of *wire.Peers) bool {
+func sameSenders(named, of *wire.Peers) bool {
 	if named == nil || of == nil {
 		return named == of
 	}
 	return named.List == of.List && slices.Equal(named.Prefixes, slices.Sorted(slices.Values(of.Prefixes)))
 }
 
-// peerBlocks returns the open blocks on the traffic to a VM or an account. Other targets have none.
-func peerBlocks(ctx context.Context, api *client.Client, t client.Target) ([]client.Block, error) {
+// openFilters returns the open blocks on the traffic to a VM or an account. Other targets have none.
+func openFilters(ctx context.Context, api *client.Client, t client.Target) ([]client.Block, error) {
 	if !t.Incoming().IsIncoming() {
 		return nil, nil
 	}
 	return openBlocks(ctx, api, t.Incoming())
 }
 
-// chooseByPeers returns the id of the block whose peers the flags name. It returns "" if they name none, or if --from names an ordinary
+// chooseFilter returns the id of the block whose peers the flags name. It returns "" if they name none, or if --from names an ordinary
 // block, from which the target is to be freed.
-func (c *UnblockCmd) chooseByPeers(ctx context.Context, t console.Terminal, api *client.Client) (string, error) {
-	from, exceptFrom := c.namedPeers()
-	if from == nil && !c.liftsByPeers() {
+func (c *UnblockCmd) chooseFilter(ctx context.Context, t console.Terminal, api *client.Client) (string, error) {
+	from, exceptFrom := c.namedSenders()
+	if from == nil && !c.liftsFilter() {
 		return "", nil
 	}
-	all, err := peerBlocks(ctx, api, c.target(c.Target))
+	all, err := openFilters(ctx, api, c.target(c.Target))
 	if err != nil {
 		return "", err
 	}
 	found := slices.DeleteFunc(slices.Clone(all), func(b client.Block) bool {
-		return !samePeers(from, b.From) || !samePeers(exceptFrom, b.ExceptFrom) || c.Reason != "" && b.Reason != c.Reason
+		return !sameSenders(from, b.From) || !sameSenders(exceptFrom, b.ExceptFrom) || c.Reason != "" && b.Reason != c.Reason
 	})
 	other, name := "", cli.Cell(c.Target)
 	if c.From != "" {
@@ -118,7 +118,7 @@ func (c *UnblockCmd) chooseByPeers(ctx context.Context, t console.Terminal, api 
 	case len(found) == 0 && (other != "" || c.From != "" && len(all) == 0):
 		return "", nil
 	case len(found) == 0:
-		return "", fmt.Errorf("no block on traffic to %s has exactly these peers, so nothing was lifted%s", name, peerBlocksHint(all))
+		return "", fmt.Errorf("no block on traffic to %s has exactly these peers, so nothing was lifted%s", name, filtersHint(all))
 	case other != "":
 		return "", cli.Usagef("--from %s can mean the peers of %s or the block %s; run palisade unblock %[2]s, or give --from %[3]s",
 			cli.Cell(c.From), found[0].ID, other)
@@ -129,13 +129,13 @@ func (c *UnblockCmd) chooseByPeers(ctx context.Context, t console.Terminal, api 
 	return found[0].ID, nil
 }
 
-// liftsByPeers reports whether a flag is given that can only name peers.
-func (c *UnblockCmd) liftsByPeers() bool {
+// liftsFilter reports whether a flag is given that can only name peers.
+func (c *UnblockCmd) liftsFilter() bool {
 	return c.FromList != "" || c.ExceptFrom != "" || c.ExceptFromList != ""
 }
 
-// peerBlocksHint returns an addition to an error that lists blocks with peers, "" if there are none.
-func peerBlocksHint(blocks []client.Block) string {
+// filtersHint returns an addition to an error that lists blocks with peers, "" if there are none.
+func filtersHint(blocks []client.Block) string {
 	if len(blocks) == 0 {
 		return ""
 	}

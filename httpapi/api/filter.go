@@ -21,12 +21,12 @@ func ParseBlockTarget(location string, t wire.Target) (fsm.Target, *wire.Problem
 	return out, nil
 }
 
-// parsePeers converts the field from or except_from of a request, which may be nil.
-func parsePeers(field string, peers *wire.Peers) (*fsm.Peers, *wire.Problem) {
+// parseSenders converts the field from or except_from of a request, which may be nil.
+func parseSenders(field string, peers *wire.Peers) (*fsm.Senders, *wire.Problem) {
 	if peers == nil {
 		return nil, nil
 	}
-	out := &fsm.Peers{List: text.Trim(peers.List)}
+	out := &fsm.Senders{List: text.Trim(peers.List)}
 	for i, given := range peers.Prefixes {
 		p, refused := ParsePrefix(field, text.Trim(given))
 		if refused == nil {
@@ -40,7 +40,7 @@ func parsePeers(field string, peers *wire.Peers) (*fsm.Peers, *wire.Problem) {
 	return out, nil
 }
 
-func wirePeers(peers *fsm.Peers) *wire.Peers {
+func wireSenders(peers *fsm.Senders) *wire.Peers {
 	switch {
 	case peers == nil:
 		return nil
@@ -50,8 +50,8 @@ func wirePeers(peers *fsm.Peers) *wire.Peers {
 	return &wire.Peers{Prefixes: Each(peers.Prefixes, PrefixText)}
 }
 
-// peersText says in English what a block with peers does, for example "tcp/22 closed except for 192.0.2.0/24".
-func peersText(e *wire.Effect) string {
+// filterText says in English what a block with peers does, for example "tcp/22 closed except for 192.0.2.0/24".
+func filterText(e *wire.Effect) string {
 	ports := strings.Join(Each(e.Ports, wire.Port.String), ", ")
 	switch {
 	case e.ExceptFrom != nil:

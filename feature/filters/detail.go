@@ -1,4 +1,4 @@
-package peers
+package filters
 
 import (
 	"cmp"
@@ -35,7 +35,7 @@ type peerBlock struct {
 // detail returns nil if no open block with peers is on the VM, on its account or on all VMs.
 func detail(ctx context.Context, f api.Fleet, vm *fsm.VM) *peerBlocks {
 	view := f.View()
-	blocks := view.PeerBlocksOf(vm)
+	blocks := view.FiltersOf(vm)
 	if len(blocks) == 0 || f.Needs(ctx, fsm.ScopeViewer, "") != nil { // billing reads only its own blocks
 		return nil
 	}

@@ -1,4 +1,4 @@
-package peers
+package filters
 
 import (
 	"net/netip"
@@ -11,8 +11,8 @@ import (
 
 func TestRoundsEqualAFullComputation(t *testing.T) {
 	var ofOne fsm.AddBlock
-	ofOne.From = &fsm.Peers{Prefixes: []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24")}}
+	ofOne.From = &fsm.Senders{Prefixes: []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24")}}
 	ofAll := ofOne
 	ofAll.Target.AllVMs = true
-	featuretest.CheckRounds(t, func() *restrict.Restriction[terms] { return newEnforcer().Restriction }, ofOne, ofAll)
+	featuretest.CheckRounds(t, func() *restrict.Enforcer[terms] { return newEnforcer().Enforcer }, ofOne, ofAll)
 }

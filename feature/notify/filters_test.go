@@ -11,11 +11,11 @@ import (
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
-func visitor() *fsm.Peers {
-	return &fsm.Peers{Prefixes: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}}
+func visitor() *fsm.Senders {
+	return &fsm.Senders{Prefixes: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}}
 }
 
-func TestNobodyTakesABlockWithPeersForASuspension(t *testing.T) {
+func TestNobodyTakesAFilterForASuspension(t *testing.T) {
 	b := newCustomerBed(t)
 	b.read()
 	for _, target := range []fsm.Target{{ToVM: "b1"}, {ToAccount: "bob"}} {
@@ -43,7 +43,7 @@ func TestTheBlockOfAnAttacksSourcesIsNoRestrictionAtItsEnd(t *testing.T) {
 	}
 }
 
-func TestStaffAreToldOfABlockWithPeers(t *testing.T) {
+func TestStaffAreToldOfAFilter(t *testing.T) {
 	b, chat := newBed(t), newMattermost(t)
 	b.set("recipients/noc", chat.hook())
 	b.set("rules/noc", Rule{Events: []string{blockSet}, Recipients: []string{"noc"}})

@@ -1,4 +1,4 @@
-package peers
+package filters
 
 import (
 	"fmt"
@@ -38,7 +38,7 @@ func newBed(t *testing.T) *bed {
 	t.Cleanup(func() { _ = b.tables.Close() })
 	b.options = restrict.Options{Kernel: b.tables.Open("peers"), Dir: t.TempDir(), Links: links.New(slog.New(slog.DiscardHandler))}
 	b.options.Links.Set(links.Link{Index: 1, Name: "up0", Kind: "veth", MAC: fsm.MAC{2}})
-	featuretest.Open(t, b.Restriction, b.options)
+	featuretest.Open(t, b.Enforcer, b.options)
 	for _, network := range []string{"10.8.0.0/24", "fd08::/64"} { // routed addresses are unique here
 		b.fleet.Apply(fsm.Network{Prefix: netip.MustParsePrefix(network), Shared: true}.Put())
 	}
@@ -61,7 +61,7 @@ func (b *bed) run(id, owner string, nic fsm.NIC) {
 // round makes one round of the restriction.
 func (b *bed) round() {
 	b.t.Helper()
-	featuretest.Sync(b.t, b.Restriction, featuretest.Current(b.fleet.View(), b.nics))
+	featuretest.Sync(b.t, b.Enforcer, featuretest.Current(b.fleet.View(), b.nics))
 }
 
 func (b *bed) block(t fsm.Target, terms fsm.Terms) *fsm.Block {
@@ -89,7 +89,7 @@ func networksOf(e *testnet.Endpoint, hostBits int) []netip.Prefix {
 	return []netip.Prefix{netip.PrefixFrom(e.V4, 32-hostBits).Masked(), netip.PrefixFrom(e.V6, 128-hostBits).Masked()}
 }
 
-func peersAt(e *testnet.Endpoint) *fsm.Peers { return &fsm.Peers{Prefixes: networksOf(e, 0)} }
+func sendersAt(e *testnet.Endpoint) *fsm.Senders { return &fsm.Senders{Prefixes: networksOf(e, 0)} }
 
 func closedPort() []fsm.PortRange {
 	return []fsm.PortRange{{Protocol: 17, First: testnet.Port, Last: testnet.Port}}
@@ -143,7 +143,7 @@ func (b *bed) receipt(block *fsm.Block) fsm.BlockReport {
 
 func TestSendersAreKeptFromOneCustomer(t *testing.T) {
 	b := newBed(t)
-	block := b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{From: peersAt(b.Outside)})
+	block := b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{From: sendersAt(b.Outside)})
 	b.checkExplained("one VM", b.fromOutsideTo(b.Blocked))
 	if r := b.receipt(block); !r.Enforced || r.Packets != 2*packets {
 		t.Errorf("the receipt is %+v", r)
@@ -152,7 +152,7 @@ func TestSendersAreKeptFromOneCustomer(t *testing.T) {
 		t.Errorf("the detector gets %+v, %v", d, err)
 	}
 
-	second := b.block(fsm.Target{ToAccount: "ann"}, fsm.Terms{From: &fsm.Peers{Prefixes: networksOf(b.Outside, 7)}})
+	second := b.block(fsm.Target{ToAccount: "ann"}, fsm.Terms{From: &fsm.Senders{Prefixes: networksOf(b.Outside, 7)}})
 	b.checkExplained("an account", b.fromOutsideTo(b.Blocked, b.Routed))
 	b.Host.NS.ReloadRuleset()
 	b.fleet.Apply(fsm.DeclareVM{ID: "bridged", Owner: "bob"})
@@ -170,7 +170,7 @@ func TestAPortIsOpenOnlyToItsPeersAndToProtectedSenders(t *testing.T) {
 	b := newBed(t)
 	b.fleet.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format, Addresses: []netip.Addr{b.Host.V4, b.Host.V6}}})
 	b.block(fsm.Target{ToVM: "bridged"},
-		fsm.Terms{Kind: fsm.Ports, Ports: closedPort(), ExceptFrom: &fsm.Peers{Prefixes: networksOf(b.Outside, 0)[:1]}})
+		fsm.Terms{Kind: fsm.Ports, Ports: closedPort(), ExceptFrom: &fsm.Senders{Prefixes: networksOf(b.Outside, 0)[:1]}})
 	closed := func(f *testnet.Flow) bool {
 		return f.To == b.Blocked && f.From != b.Host && (f.From != b.Outside || f.V6)
 	}
@@ -186,19 +186,19 @@ func TestALinkLocalSenderPassesOnlyTheBlocksThatNameIt(t *testing.T) {
 	b.Innocent.NS.Run("ip", "addr", "add", source, "dev", "eth0")
 	b.Innocent.NS.Run("ip", "route", "add", b.Blocked.V4.String(), "dev", "eth0", "src", source)
 	b.putList("bogons", []netip.Prefix{netip.MustParsePrefix("169.254.0.0/16")}, nil)
-	b.block(fsm.Target{AllVMs: true}, fsm.Terms{From: &fsm.Peers{List: "bogons"}})
-	b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{From: &fsm.Peers{Prefixes: []netip.Prefix{netip.MustParsePrefix("169.0.0.0/8")}}})
+	b.block(fsm.Target{AllVMs: true}, fsm.Terms{From: &fsm.Senders{List: "bogons"}})
+	b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{From: &fsm.Senders{Prefixes: []netip.Prefix{netip.MustParsePrefix("169.0.0.0/8")}}})
 	b.check("it is named", b.fromOutsideTo())
 	open := slices.Concat(networksOf(b.Outside, 0), networksOf(b.Routed, 0), networksOf(b.Host, 0))
-	b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{Kind: fsm.Ports, Ports: closedPort(), ExceptFrom: &fsm.Peers{Prefixes: open}})
+	b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{Kind: fsm.Ports, Ports: closedPort(), ExceptFrom: &fsm.Senders{Prefixes: open}})
 	b.check("the port is open only to others", func(f *testnet.Flow) bool { return f.From == b.Innocent && f.To == b.Blocked })
 }
 
 func TestNeighbourDiscoveryAndTooBigPass(t *testing.T) {
 	b := newBed(t)
-	b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 1}}, ExceptFrom: peersAt(b.Routed)})
+	b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 1}}, ExceptFrom: sendersAt(b.Routed)})
 	b.CheckTooBigOver(t, "ICMP is closed", b.Blocked, b.Blocked.V4)
-	b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{From: &fsm.Peers{Prefixes: networksOf(b.Host, 8)}})
+	b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{From: &fsm.Senders{Prefixes: networksOf(b.Host, 8)}})
 	for _, e := range []*testnet.Endpoint{b.Blocked, b.Host} {
 		e.NS.Run("ip", "neigh", "flush", "nud", "all")
 	}
@@ -210,7 +210,7 @@ func TestNeighbourDiscoveryAndTooBigPass(t *testing.T) {
 func TestBlocksHoldBeforeTheInterfacesAreKnown(t *testing.T) {
 	b := newBed(t)
 	b.putList("cn", networksOf(b.Outside, 5), nil)
-	b.block(fsm.Target{ToAccount: "ann"}, fsm.Terms{From: &fsm.Peers{List: "cn"}})
+	b.block(fsm.Target{ToAccount: "ann"}, fsm.Terms{From: &fsm.Senders{List: "cn"}})
 	b.Host.NS.Run("nft", "flush", "ruleset")
 	if _, err := newEnforcer().Boot(t.Context(), b.tables.Open("peers"), b.options.Dir); err != nil {
 		t.Fatal(err)
@@ -233,7 +233,7 @@ func TestANeighbourWithTheSamePrivateAddressLosesNothing(t *testing.T) {
 	b.fleet.Apply(fsm.Network{Prefix: netip.MustParsePrefix("10.8.0.0/24")}.Put())
 	b.fleet.Apply(fsm.Network{Prefix: netip.MustParsePrefix("fd08::/64")}.Put())
 	for _, vm := range []string{"bridged", "twin"} {
-		b.block(fsm.Target{ToVM: vm}, fsm.Terms{From: peersAt(b.Outside)})
+		b.block(fsm.Target{ToVM: vm}, fsm.Terms{From: sendersAt(b.Outside)})
 	}
 	b.check("twins on this node and on another", b.fromOutsideTo(b.Blocked))
 }
@@ -241,10 +241,10 @@ func TestANeighbourWithTheSamePrivateAddressLosesNothing(t *testing.T) {
 func TestAListIsBlockedForAllVMsButTheExemptOnes(t *testing.T) {
 	b := newBed(t)
 	b.putList("cn", networksOf(b.Outside, 5), nil)
-	b.block(fsm.Target{AllVMs: true}, fsm.Terms{From: &fsm.Peers{List: "cn"}})
+	b.block(fsm.Target{AllVMs: true}, fsm.Terms{From: &fsm.Senders{List: "cn"}})
 	b.checkExplained("all VMs", b.fromOutsideTo(b.Blocked, b.Innocent, b.Routed))
 	b.fleet.Apply(fsm.GrantExemption{Subject: fsm.Target{Account: "ann"}, From: fsm.Cause{On: fsm.Target{List: "cn"}}})
-	b.block(fsm.Target{ToVM: "routed"}, fsm.Terms{From: &fsm.Peers{List: "cn"}})
+	b.block(fsm.Target{ToVM: "routed"}, fsm.Terms{From: &fsm.Senders{List: "cn"}})
 	b.checkExplained("an exempt account, and a VM that wants the block", b.fromOutsideTo(b.Innocent, b.Routed))
 	if n := strings.Count(b.Host.NS.Run("nft", "list", "table", "bridge", "palisade_peers"), "10.9.0.128"); n != 1 {
 		t.Errorf("the table has the list %d times", n)
@@ -265,8 +265,8 @@ func manyPrefixes(first byte) (all []netip.Prefix) {
 func TestAnUrgentBlockDoesNotWaitForAList(t *testing.T) {
 	b := newBed(t)
 	b.putList("offices", append(manyPrefixes(11), networksOf(b.Outside, 0)...), nil)
-	listed := b.block(fsm.Target{ToVM: "routed"}, fsm.Terms{Kind: fsm.Ports, Ports: closedPort(), ExceptFrom: &fsm.Peers{List: "offices"}})
-	urgent := b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{From: peersAt(b.Outside)})
+	listed := b.block(fsm.Target{ToVM: "routed"}, fsm.Terms{Kind: fsm.Ports, Ports: closedPort(), ExceptFrom: &fsm.Senders{List: "offices"}})
+	urgent := b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{From: sendersAt(b.Outside)})
 	if r := b.receipt(listed); r.Enforced || !b.receipt(urgent).Enforced || !b.Status().Delayed {
 		t.Fatalf("while the list is being loaded, its receipt is %+v, and that of the urgent block %+v", r, b.receipt(urgent))
 	}
@@ -296,8 +296,8 @@ func TestAKeptBlockKeepsItsList(t *testing.T) {
 	b := newBed(t)
 	backup := b.fleet.View()
 	b.putList("cn", networksOf(b.Outside, 5), nil)
-	b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{From: &fsm.Peers{List: "cn"}})
-	featuretest.Sync(t, b.Restriction, featuretest.Current(backup, b.nics))
+	b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{From: &fsm.Senders{List: "cn"}})
+	featuretest.Sync(t, b.Enforcer, featuretest.Current(backup, b.nics))
 	b.check("in a fleet that was set back", b.fromOutsideTo(b.Blocked))
 }
 
@@ -316,23 +316,23 @@ func TestSourcesOfAResponseFromBeforeFormat18AreDropped(t *testing.T) {
 func TestANodeNamesTheVMsWhoseSendersPass(t *testing.T) {
 	b := newBed(t)
 	b.run("direct", "ann", fsm.NIC{MAC: fsm.MAC{2, 9}, Network: fsm.NetworkHostdev})
-	block := b.block(fsm.Target{ToAccount: "ann"}, fsm.Terms{From: peersAt(b.Outside)})
+	block := b.block(fsm.Target{ToAccount: "ann"}, fsm.Terms{From: sendersAt(b.Outside)})
 	if problem := b.problem(time.Now()); !strings.HasPrefix(problem, "VM direct: ") || b.receipt(block).Enforced {
 		t.Errorf("the problem is %q, and the receipt %+v", problem, b.receipt(block))
 	}
 
 	b.fleet.Apply(fsm.LiftBlock{ID: block.ID})
 	b.putList("cn", networksOf(b.Outside, 5), nil)
-	b.block(fsm.Target{AllVMs: true}, fsm.Terms{From: &fsm.Peers{List: "cn"}})
+	b.block(fsm.Target{AllVMs: true}, fsm.Terms{From: &fsm.Senders{List: "cn"}})
 	if problem := b.problem(time.Now()); !strings.HasPrefix(problem, "VM direct: ") {
 		t.Errorf("with a block on all VMs, the problem is %q", problem)
 	}
 
 	b.fleet.Apply(fsm.GrantExemption{Subject: fsm.Target{VM: "direct"}, From: fsm.Cause{On: fsm.Target{List: "cn"}}})
-	b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{ToVM: "routed"}, Terms: fsm.Terms{From: peersAt(b.Outside)}})
+	b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{ToVM: "routed"}, Terms: fsm.Terms{From: sendersAt(b.Outside)}})
 	state := featuretest.Current(b.fleet.View(), b.nics)
 	state.Local.Devices = state.Local.Devices.With("routed", []fsm.Device{{Name: "ssh", Type: "proxy", Listen: "tcp:192.0.2.1:22"}})
-	featuretest.Sync(t, b.Restriction, state)
+	featuretest.Sync(t, b.Enforcer, state)
 	if problem := b.problem(time.Now()); !strings.HasPrefix(problem, "VM routed: ") {
 		t.Errorf("with a proxy, the problem is %q", problem)
 	}

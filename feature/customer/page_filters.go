@@ -7,16 +7,16 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// addPeerBlocks lists the blocks that keep some senders away from the account's VMs. They protect the customer, so they change neither the
+// addFilters lists the blocks that keep some senders away from the account's VMs. They protect the customer, so they change neither the
 // headline nor the state of a VM.
-func (v *visit) addPeerBlocks() {
+func (v *visit) addFilters() {
 	if v.view.WatchOnly() {
 		return
 	}
 	var blocks []*fsm.Block
 	receivers := map[*fsm.Block][]*fsm.VM{}
 	for _, vm := range v.vms {
-		for _, b := range v.view.PeerBlocksOf(vm) {
+		for _, b := range v.view.FiltersOf(vm) {
 			if v.view.SparedFrom(b, vm) || v.secrets.Hides(b, v.account) {
 				continue
 			}
@@ -27,7 +27,7 @@ func (v *visit) addPeerBlocks() {
 		}
 	}
 	for _, b := range blocks[:min(len(blocks), maxListed)] {
-		if c := v.peerCard(b, receivers[b]); b.Target.AllVMs {
+		if c := v.filterCard(b, receivers[b]); b.Target.AllVMs {
 			v.out.Rules = append(v.out.Rules, c)
 		} else {
 			v.out.Filters = append(v.out.Filters, c)
@@ -35,7 +35,7 @@ func (v *visit) addPeerBlocks() {
 	}
 }
 
-func (v *visit) peerCard(b *fsm.Block, vms []*fsm.VM) card {
+func (v *visit) filterCard(b *fsm.Block, vms []*fsm.VM) card {
 	c := card{Title: v.namesOf(vms)}
 	if b.Target.ToAccount != "" {
 		c.Title = v.texts.Text("page_all_your_vms")
@@ -43,7 +43,7 @@ func (v *visit) peerCard(b *fsm.Block, vms []*fsm.VM) card {
 	// Names of lists are for the staff, and the sources of an attack may be addresses of other customers.
 	if b.Incident == "" && !v.isConfidential(b) && !isInherited(b, vms[0]) {
 		var addresses []string
-		for _, p := range b.Peers().Prefixes {
+		for _, p := range b.Senders().Prefixes {
 			addresses = append(addresses, fsm.Target{Prefix: p}.String())
 		}
 		c.add(v.texts.Text("page_addresses"), strings.Join(addresses, ", "))

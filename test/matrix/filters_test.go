@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/restrict"
-	"github.com/palisade/palisade/feature/peers"
+	"github.com/palisade/palisade/feature/filters"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/node/links"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
@@ -32,7 +32,7 @@ func (h peerBlock) open(c cell) string {
 }
 
 func (h peerBlock) openWithoutTags(c cell) string {
-	k, isPeer := c.kind, c.role == outside || c.role == near
+	k, isNamedSender := c.kind, c.role == outside || c.role == near
 	toPort := strings.HasPrefix(k.name, "TCP to 22 ") || strings.HasPrefix(k.name, "UDP from 53 to 53,") ||
 		strings.HasPrefix(k.name, "UDP from 123 to 53,")
 	switch {
@@ -40,7 +40,7 @@ func (h peerBlock) openWithoutTags(c cell) string {
 		return "it leaves the VM"
 	case c.role == node:
 		return "the node is protected"
-	case isPeer == h.except:
+	case isNamedSender == h.except:
 		return "the block is about other senders"
 	case h.except && (!toPort || k.reply):
 		return "it is for another port, or a later fragment"
@@ -53,14 +53,14 @@ func (h peerBlock) openWithoutTags(c cell) string {
 func (h peerBlock) add(f *fleet, topologies []*topology) []*fsm.Block {
 	var ops []fsm.Op
 	for i, p := range topologies {
-		named := &fsm.Peers{}
+		named := &fsm.Senders{}
 		for _, e := range []*end{p.others[outside], p.others[near]} {
 			named.Prefixes = append(named.Prefixes, whole(e.v4), whole(e.v6))
 		}
 		if h.list {
 			name := fmt.Sprint("peers", i)
 			f.list(name, named.Prefixes)
-			named = &fsm.Peers{List: name}
+			named = &fsm.Senders{List: name}
 		}
 		terms := fsm.Terms{From: named, NewOnly: h.newOnly}
 		if h.except {
@@ -72,8 +72,8 @@ func (h peerBlock) add(f *fleet, topologies []*topology) []*fsm.Block {
 	return f.commit(nil, ops...)
 }
 
-// TestBlocksWithPeers sends connections, replies, fragments and tagged frames of both families on every path of every topology.
-func TestBlocksWithPeers(t *testing.T) {
+// TestFilters sends connections, replies, fragments and tagged frames of both families on every path of every topology.
+func TestFilters(t *testing.T) {
 	b := newBed(t)
 	f := newFleet(t, b)
 	tables, monitor := nft.NewTables(nft.Options{NetNS: b.n1.fd}), links.New(slog.New(slog.DiscardHandler))
@@ -83,7 +83,7 @@ func TestBlocksWithPeers(t *testing.T) {
 		macvtaps = append(macvtaps, links.Link{Index: d.Index, Name: d.Name, Kind: "macvtap"})
 	}
 	monitor.Set(macvtaps...)
-	r := peers.New().New(feature.Node{}).Restrictions[0]
+	r := filters.New().New(feature.Node{}).Restrictions[0]
 	featuretest.Open(t, r, restrict.Options{Kernel: tables.Open(r.Names().Table), Links: monitor})
 	local := f.nodes[0].local
 	local.Reported = true

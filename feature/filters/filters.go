@@ -1,6 +1,6 @@
-// Package peers enforces the blocks that name where packets come from, and so keep some senders away from one VM, one account or all VMs.
+// Package filters enforces the blocks that name where packets come from, and so keep some senders away from one VM, one account or all VMs.
 // See DESIGN.md.
-package peers
+package filters
 
 import (
 	"cmp"
