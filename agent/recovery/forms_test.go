@@ -1,0 +1,15 @@
+package recovery
+
+import (
+	"testing"
+
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
+)
+
+func TestWhichFormsStandInForWhich(t *testing.T) {
+	fsmtest.Golden(t, "stands_in", fsmtest.PairTable(t, func(restored, current fsmtest.Form) bool {
+		s := fsmtest.NewForForms(t)
+		s.Apply(restored.Add)
+		return held(s.View(), current.Block)
+	}))
+}
