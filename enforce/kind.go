@@ -37,14 +37,14 @@ func (l Local) inForce(b *fsm.Block) bool {
 // better than blocking nothing.
 func (l Local) kindOf(b *fsm.Block) fsm.Kind {
 	switch {
-	case b.OfFeature():
+	case b.Enforcer() != fsm.EnforcerCore:
 		return b.Kind
 	case slices.Contains(l.Missing, b.Kind),
 		b.Kind == fsm.Redirect && l.PagePort == 0,
 		b.Kind == fsm.Limit && (b.Rate.Bits > 0) == (b.Rate.Packets > 0),
 		b.Kind == fsm.Ports && len(b.Ports) == 0:
 		return fsm.Drop
-	case b.Kind == fsm.Reject, b.Kind == fsm.Redirect, b.Kind == fsm.Limit, b.Kind == fsm.Ports, b.Kind == fsm.Gate:
+	case b.Kind == fsm.Reject, b.Kind == fsm.Redirect, b.Kind == fsm.Limit, b.Kind == fsm.Ports:
 		return b.Kind
 	default:
 		return fsm.Drop
@@ -64,10 +64,10 @@ func (l Local) treat(b *fsm.Block, id identity) []Element {
 			list = append(list, e)
 		}
 	}
-	kind := l.kindOf(b)
-	if kind == fsm.Gate || b.OfFeature() { // features enforce these
+	if b.Enforcer() != fsm.EnforcerCore {
 		return nil
 	}
+	kind := l.kindOf(b)
 	if kind == fsm.Drop {
 		d := fsm.Both
 		if b.Direction == fsm.In || b.Direction == fsm.Out {

@@ -170,9 +170,6 @@ const (
 // Over reports whether the block was lifted or has ended.
 func (s BlockState) Over() bool { return s == BlockLifted || s == BlockEnded }
 
-// CutsOff reports whether the block drops all packets of its target, at least in one direction.
-func (b *Block) CutsOff() bool { return b.Kind.CutsOff() && !b.NewOnly && !b.IsFilter() }
-
 // Since is when the block became active.
 func (b *Block) Since() time.Time {
 	if b.StartedAt.IsZero() {

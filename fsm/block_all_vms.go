@@ -108,7 +108,3 @@ func (v *View) AsException(e *Exemption, block string) Exception {
 	}
 	return x
 }
-
-// OfFeature reports whether the block is on all VMs, has peers, or is only of public traffic. A feature enforces such a block in its own
-// tables, and gives its receipts. A feature enforces gates, too, but OfFeature does not test for them.
-func (b *Block) OfFeature() bool { return b.Target.AllVMs || b.PublicOnly || b.IsFilter() }

@@ -18,15 +18,15 @@ const (
 	MaxRatePackets = 1_000_000_000
 )
 
-// direction returns the direction of the block that op adds.
-func (op AddBlock) direction() Direction {
-	if op.IsFilter() {
-		return cmp.Or(op.Direction, In)
+// direction returns Direction, or its default if a request gives none.
+func (t *Terms) direction() Direction {
+	if t.IsFilter() {
+		return cmp.Or(t.Direction, In)
 	}
-	if op.NewOnly {
-		return cmp.Or(op.Direction, Out)
+	if t.NewOnly {
+		return cmp.Or(t.Direction, Out)
 	}
-	return cmp.Or(op.Direction, Both)
+	return cmp.Or(t.Direction, Both)
 }
 
 // terms returns the terms of the block that op adds, with their defaults. Its ports are those that checkParameters returns.

@@ -38,9 +38,6 @@ func (p *Senders) equal(o *Senders) bool {
 // Senders returns From or ExceptFrom, or nil for an ordinary block.
 func (t *Terms) Senders() *Senders { return cmp.Or(t.From, t.ExceptFrom) }
 
-// IsFilter reports whether the block names where packets come from. feature/filters enforces such a block.
-func (t *Terms) IsFilter() bool { return t.Senders() != nil }
-
 // SenderList returns the name of the list that has the block's peers, or "".
 func (t *Terms) SenderList() string {
 	if p := t.Senders(); p != nil {

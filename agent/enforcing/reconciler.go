@@ -57,7 +57,7 @@ func (r *reconciler) enforces(b *fsm.Block) bool {
 	if r.restriction != nil {
 		return r.restriction.Enforces(b)
 	}
-	return r.Receipt != nil && b.OfFeature()
+	return r.Receipt != nil && b.Enforcer() != fsm.EnforcerCore
 }
 
 // SetLocal passes on what this node knows of itself. l must not be changed afterwards.

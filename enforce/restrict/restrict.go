@@ -28,8 +28,8 @@ type Definition[T any] struct {
 
 	// The other fields are optional. Their functions are called one at a time.
 
-	// Enforces reports whether these tables enforce a block, and so give its receipt. It must read only the block. A feature is asked only
-	// about gates, and about blocks for which fsm.Block.OfFeature is true.
+	// Enforces reports whether these tables enforce a block, and so give its receipt. It must read only the block. A feature is not asked
+	// about the blocks of fsm.EnforcerCore.
 	Enforces func(b *fsm.Block) bool
 	// Reads reports whether Decide depends on an object. Changes of this node's VMs and blocks, and of settings, are noticed anyway. So
 	// are exemptions of addresses, and those of this node's VMs while a measure enforces a block on all VMs.

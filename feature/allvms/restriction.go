@@ -39,7 +39,7 @@ func newRestriction() *restrict.Enforcer[terms] {
 	return restrict.New(restrict.Definition[terms]{
 		Names:  restrict.Names{Table: "allvms", Label: "allvms", Title: "blocks on all VMs"},
 		Decide: decide, Render: render, NamedIn: (*terms).openedFor,
-		Enforces: func(b *fsm.Block) bool { return b.Target.AllVMs && !b.IsFilter() },
+		Enforces: func(b *fsm.Block) bool { return b.Enforcer() == fsm.EnforcerAllVMs },
 		Reads:    func(_ *restrict.State, o *fsm.Object) bool { return o.Kind == fsm.ObjectException },
 	})
 }

@@ -44,7 +44,7 @@ func newEnforcer() *enforcer {
 	e.Enforcer = restrict.New(restrict.Definition[terms]{
 		Names:  restrict.Names{Table: "peers", Label: "peers", Title: "blocks with peers"},
 		Decide: decide, Share: e.packed.share, Render: (&renderer{}).render, Precedes: true,
-		Enforces: (*fsm.Block).IsFilter,
+		Enforces: func(b *fsm.Block) bool { return b.Enforcer() == fsm.EnforcerFilters },
 	})
 	return e
 }

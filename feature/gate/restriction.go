@@ -50,7 +50,7 @@ func newGates(clock func() time.Time) *gates {
 	g.Enforcer = restrict.New(restrict.Definition[terms]{
 		Names:  restrict.Names{Table: "gate", Label: "gate", Title: "gates before VMs"},
 		Decide: g.decide, Render: render, Count: g.adapt,
-		Enforces: func(b *fsm.Block) bool { return b.Kind == fsm.Gate },
+		Enforces: func(b *fsm.Block) bool { return b.Enforcer() == fsm.EnforcerGate },
 		Reads: func(_ *restrict.State, o *fsm.Object) bool {
 			return o.Kind == incident.Object && !incident.IsNote(o) && !incident.IsCaseID(o.ID) || o.Kind == shared.LinkName
 		},

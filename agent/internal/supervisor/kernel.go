@@ -122,7 +122,7 @@ func (r *restriction) Status() restrict.Status {
 }
 
 func (r *restriction) Enforces(b *fsm.Block) bool {
-	if !b.OfFeature() && b.Kind != fsm.Gate {
+	if b.Enforcer() == fsm.EnforcerCore {
 		return false // the receipt of an ordinary block depends on no feature
 	}
 	c := supervise.Callback{Name: "Enforces", Stateless: true}

@@ -79,7 +79,7 @@ type Reconciler struct {
 	Check func(ctx context.Context) error
 	Empty func() bool               // reports whether the kernel holds no rules that another program could remove
 	Count func(ctx context.Context) // reads counters, once a second
-	// Receipt is optional. If these tables enforce the block (see fsm.Block.OfFeature), it adds counters and failures to the receipt.
+	// Receipt is optional. If these tables enforce the block (see fsm.Block.Enforcer), it adds counters and failures to the receipt.
 	// It may be called at any time. Such a block counts as enforced only after Reconcile was called with a state that has it.
 	Receipt func(ctx context.Context, b *fsm.Block, r *fsm.BlockReport)
 }

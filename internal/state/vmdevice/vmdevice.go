@@ -23,7 +23,7 @@ func ExcessNICs() fsm.Device {
 
 // CoversProxies reports whether nodes apply a block to the ports of proxies.
 func CoversProxies(b *fsm.Block) bool {
-	return (b.Target.VM != "" || b.Target.Account != "") && !b.OfFeature() && b.Kind != fsm.Gate
+	return (b.Target.VM != "" || b.Target.Account != "") && b.Enforcer() == fsm.EnforcerCore
 }
 
 // Bypass says which of a VM's devices lets traffic past a block that applies to the VM. It returns "" if none does.

@@ -31,7 +31,7 @@ func (m *Meter) newRestriction() *restrict.Enforcer[ruleTerms] {
 	return restrict.New(restrict.Definition[ruleTerms]{
 		Names:  restrict.Names{Table: "traffic", Label: "traffic", Title: "counters of public traffic"},
 		Decide: decide, Render: render, Reads: m.reads, Around: m.around, Count: m.Count, Precedes: true,
-		Enforces: func(b *fsm.Block) bool { return b.PublicOnly && !b.Target.AllVMs },
+		Enforces: func(b *fsm.Block) bool { return b.Enforcer() == fsm.EnforcerMetering },
 	})
 }
 

@@ -1,0 +1,106 @@
+package fsm
+
+import (
+	"net/netip"
+	"slices"
+)
+
+// Traffic describes a packet as the target of a block sees it.
+type Traffic struct {
+	Direction  Direction  // In or Out
+	Protocol   uint8      // 0 if it is not known, which matches no port
+	Port       uint16     // the destination port
+	Sender     netip.Addr // invalid if it is not known
+	Private    bool       // see internal/state/addrscope
+	MayBeReply bool       // see enforce/internal/replies
+}
+
+// Match says whether a block acts on a packet of its target, or else why it does not.
+type Match uint8
+
+// The results of View.Match.
+const (
+	Matches Match = iota
+	OtherDirection
+	OtherPort
+	PrivateTraffic
+	PossibleReply
+	OtherSender
+	ProtectedSender
+	// DependsOnSender means that the block acts on such packets from some senders, and Traffic names none.
+	DependsOnSender
+)
+
+// Match says whether a block with these terms acts on a packet of its target. Exemptions, and what a node's kernel can do, don't count.
+func (v *View) Match(t *Terms, p Traffic) Match {
+	tr := t.traits()
+	switch {
+	case !t.ActsOn(p.Direction):
+		return OtherDirection
+	case tr.public && p.Private:
+		return PrivateTraffic
+	case tr.byPorts && !t.HasPort(p.Protocol, p.Port):
+		return OtherPort
+	}
+	sender := v.matchSender(t, p.Sender)
+	if tr.newOnly && p.MayBeReply && (sender == Matches || sender == DependsOnSender) {
+		return PossibleReply
+	}
+	return sender
+}
+
+func (v *View) matchSender(t *Terms, sender netip.Addr) Match {
+	rule := t.traits().senders
+	if rule == anySender {
+		return Matches
+	}
+	if !sender.IsValid() {
+		return DependsOnSender
+	}
+	if named := v.hasSender(t.Senders(), netip.PrefixFrom(sender, sender.BitLen())); named == (rule == otherSenders) {
+		return OtherSender
+	}
+	protected := v.ProtectedPrefixes()
+	if rule == otherSenders { // otherwise every neighbour could reach the closed ports from a link-local address
+		protected = v.OwnProtectedPrefixes()
+	}
+	if slices.ContainsFunc(protected, func(g ProtectedPrefix) bool { return g.Prefix.Contains(sender) }) {
+		return ProtectedSender
+	}
+	return Matches
+}
+
+// hasSender reports whether a prefix overlaps the senders, which may be nil.
+func (s *state) hasSender(senders *Senders, p netip.Prefix) bool {
+	switch {
+	case senders == nil:
+		return false
+	case senders.List != "":
+		return s.overlapTest(Target{List: senders.List})(p)
+	}
+	return slices.ContainsFunc(senders.Prefixes, p.Overlaps)
+}
+
+// NamesAddress reports whether a prefix overlaps the addresses that a block names, as its target or as its senders. The block may be over.
+// A list counts with its present content, and exceptions don't count.
+func (v *View) NamesAddress(b *Block, p netip.Prefix) bool {
+	return v.overlapTest(b.Target)(p) || v.hasSender(b.Senders(), p)
+}
+
+// HasPort reports whether one of Ports includes a destination port.
+func (t *Terms) HasPort(protocol uint8, port uint16) bool {
+	return slices.ContainsFunc(t.Ports, func(r PortRange) bool { return r.Contains(protocol, port) })
+}
+
+// Contains reports whether the range includes a destination port.
+func (p PortRange) Contains(protocol uint8, port uint16) bool {
+	return p.Protocol == protocol && p.First <= port && port <= p.End()
+}
+
+// End returns the highest port in the range, which is not Last if the range is a whole protocol.
+func (p PortRange) End() uint16 {
+	if p.Last == 0 {
+		return 65535
+	}
+	return p.Last
+}

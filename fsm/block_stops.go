@@ -1,0 +1,106 @@
+package fsm
+
+import (
+	"net/netip"
+	"slices"
+
+	"github.com/palisade/palisade/fsm/internal/table"
+)
+
+// Role says how a block comes to stop packets of a VM, an account or an address, which is called its subject here.
+type Role uint8
+
+// The roles.
+const (
+	RoleTarget   Role = iota // the block is on the subject, on its account or on one of its addresses; see Restriction
+	RoleAnyVM                // the block restricts all VMs, and a VM of the subject is not exempt
+	RoleReceiver             // a filter keeps others away from a VM of the subject
+	RoleSender               // a filter names an address of the subject, and keeps it away from some VMs
+)
+
+// Stop is an active block that stops packets of a subject.
+type Stop struct {
+	Block *Block
+	Role  Role
+}
+
+// Stopping returns the active blocks of all shapes that stop some packets of a VM, an account, an address or a network, ordered by their
+// roles. Match tells which of them act on one packet. A filter that allows only some senders stops nearly every address, so it counts only
+// for its receivers.
+//
+// The cost grows with the subject's VMs and the fleet's filters, so lists of VMs use Restriction instead.
+func (v *View) Stopping(subject Target) (stops []Stop) {
+	add := func(role Role, blocks []*Block) {
+		for _, b := range blocks {
+			stops = append(stops, Stop{b, role})
+		}
+	}
+	r, vms, single := v.RestrictionOf(subject, nil)
+	for _, e := range r.Effects {
+		stops = append(stops, Stop{e.Block, RoleTarget})
+	}
+	addresses := []netip.Prefix{subject.Prefix}
+	if !subject.Prefix.IsValid() {
+		addresses = nil
+		for _, vm := range vms {
+			addresses = append(addresses, vm.AllAddresses()...)
+		}
+	} else if !single {
+		add(RoleTarget, v.activeWithin(subject.Prefix))
+		vms = slices.Collect(v.VMsWithin(subject.Prefix))
+	}
+	add(RoleAnyVM, slices.DeleteFunc(v.RestrictingAllVMs(), func(b *Block) bool {
+		return b.State != BlockActive || len(v.BoundBy(b, vms)) == 0
+	}))
+	add(RoleReceiver, v.activeFiltersOf(vms))
+	add(RoleSender, v.KeepingOut(addresses...))
+	return stops
+}
+
+// activeWithin returns the active blocks on prefixes and lists that apply to a part of a network.
+func (v *View) activeWithin(network netip.Prefix) []*Block {
+	blocks := slices.AppendSeq(v.OpenOnAddresses(network), table.Under(&v.active, listBlocksKey()))
+	return byCreation(slices.DeleteFunc(blocks, func(b *Block) bool { return b.State != BlockActive || !v.reaches(b, network) }))
+}
+
+// BoundBy returns those of the VMs that are neither protected nor exempt from a block that restricts all VMs.
+func (v *View) BoundBy(b *Block, vms []*VM) []*VM {
+	return slices.DeleteFunc(slices.Clone(vms), func(vm *VM) bool {
+		_, protected := v.ProtectedVMs()[vm.ID]
+		return protected || slices.ContainsFunc(v.ExemptionsOf(vm), func(e *Exemption) bool { return e.OpensAllOf(b) })
+	})
+}
+
+func (v *View) activeFiltersOf(vms []*VM) (filters []*Block) {
+	for _, vm := range vms {
+		for _, b := range v.FiltersOf(vm) {
+			if b.State == BlockActive && !v.SparedFrom(b, vm) {
+				filters = append(filters, b)
+			}
+		}
+	}
+	return byCreation(filters)
+}
+
+// KeepingOut returns the active filters that name one of the addresses, and drop its packets to a VM. It is the part of Stopping that has
+// RoleSender.
+func (v *View) KeepingOut(addresses ...netip.Prefix) (filters []*Block) {
+	addresses = slices.DeleteFunc(slices.Clone(addresses), func(p netip.Prefix) bool {
+		_, protected := v.protectedSet().all.around(p)
+		return protected
+	})
+	for b := range v.Filters() {
+		named := func(p netip.Prefix) bool { return v.hasSender(b.Senders(), p) }
+		if b.State == BlockActive && b.KeepsOutSenders() && slices.ContainsFunc(addresses, named) && v.hasReceiver(b) {
+			filters = append(filters, b)
+		}
+	}
+	return byCreation(filters)
+}
+
+func (v *View) hasReceiver(filter *Block) bool {
+	for range v.Receivers(filter.Target) {
+		return true
+	}
+	return filter.Target.AllVMs
+}
