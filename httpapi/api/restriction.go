@@ -12,7 +12,7 @@ import (
 
 // wireRestriction says what the active blocks do to some VMs, in words and in fields.
 func wireRestriction(r *fsm.Restriction, vms []*fsm.VM) wire.Restriction {
-	out := wire.Restriction{Level: string(r.Level), What: []string{}, Effects: []wire.Effect{}}
+	out := wire.Restriction{Level: string(r.Level), What: []string{}, Effects: []wire.Effect{}, OnlyProtects: r.OnlyProtects()}
 	if r.Level != fsm.Restricted {
 		return out
 	}
@@ -42,6 +42,7 @@ func EffectOf(b *fsm.Block) (wire.Effect, string) {
 func wireEffect(e *fsm.Effect, all []netip.Prefix) wire.Effect {
 	b := e.Block
 	out := wire.Effect{Kind: string(b.Kind), Direction: string(b.Direction), Ports: Each(b.Ports, wirePort), PublicOnly: b.PublicOnly}
+	out.Shape, out.Protects = wire.Shape(b.Shape()), b.Protects()
 	out.NewOnly, out.From, out.ExceptFrom = b.NewOnly, wireSenders(b.From), wireSenders(b.ExceptFrom)
 	if b.Kind == fsm.Limit || b.Kind == fsm.Gate && b.Rate.Packets > 0 {
 		out.Rate = &wire.Rate{BitsPerSecond: b.Rate.Bits, PacketsPerSecond: b.Rate.Packets}

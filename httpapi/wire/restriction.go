@@ -26,6 +26,8 @@ type Restriction struct {
 	What  []string `json:"what" nullable:"false" doc:"For a partial restriction: what is stopped, for people" example:"mail out closed"`
 	// Effects and What have the same order: each text describes one effect.
 	Effects []Effect `json:"effects" nullable:"false" doc:"The same as what, for programs and other languages"`
+	// OnlyProtects leaves Level and Verdict as they are, because some packets are stopped.
+	OnlyProtects bool `json:"only_protects,omitempty" doc:"All blocks in by protect it, as a gate does, and none restricts it"`
 	// NotInForce is empty if the VM's node has confirmed the blocks.
 	NotInForce string `json:"not_in_force,omitempty" hide:"quotes" doc:"Why the VM's node may not enforce this yet, so that most of its packets may still pass"`
 	// NotLifted is empty if the VM's node has applied all lifts, or may have done so.
@@ -81,6 +83,8 @@ func (r *Restriction) Text() string {
 
 // Effect says which part of a VM's traffic one block stops.
 type Effect struct {
+	Shape      Shape  `json:"shape" enum:"drop,reject,redirect,new_only,ports,public_ports,limit,public_limit,gate,keep_out,keep_out_new,keep_out_ports,allow_only" doc:"What the kind and its modifiers do together"`
+	Protects   bool   `json:"protects,omitempty" doc:"The block shields the customer from others, and does not restrict them"`
 	Kind       string `json:"kind" enum:"drop,reject,limit,ports,redirect,gate" doc:"What is stopped. limit: everything above the rate. ports: only these ports. gate: new connections above the rate. Others: everything"`
 	Direction  string `json:"direction" enum:"both,in,out"`
 	Ports      []Port `json:"ports,omitempty" nullable:"false" doc:"Of kind ports"`

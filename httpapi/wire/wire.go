@@ -68,6 +68,8 @@ type Block struct {
 
 	Actor string `json:"actor" doc:"Who asked for it: token:NAME, unix:UID or node:ID"`
 	Terms
+	Shape       Shape         `json:"shape" enum:"drop,reject,redirect,new_only,ports,public_ports,limit,public_limit,gate,keep_out,keep_out_new,keep_out_ports,allow_only" doc:"What the kind and its modifiers do together"`
+	Protects    bool          `json:"protects,omitempty" doc:"It shields the customer from others, as gates and filters do, and does not restrict them"`
 	Holder      *Target       `json:"holder,omitempty" doc:"With while_held: the account, or the VM without one, for which the prefix is blocked"`
 	State       string        `json:"state" enum:"pending,active,lifted,ended" doc:"lifted: by somebody, also before its start; ended: by itself"`
 	Index       uint64        `json:"index" doc:"Log index at which the state last changed"`
