@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 func TestStaffAreToldWhatABlockDoes(t *testing.T) {
@@ -30,5 +31,12 @@ func TestStaffAreToldWhatABlockDoes(t *testing.T) {
 		if !strings.Contains(got, "shop was "+want+" by ") || !strings.Contains(got, "Its effect was: "+want+".") {
 			t.Errorf("the chat has %q, want %q", got, want)
 		}
+	}
+}
+
+func TestTheStaffsTextForEveryForm(t *testing.T) {
+	for _, tag := range []string{"en", "ru"} {
+		w := wordsOf(tag)
+		fsmtest.Golden(t, "effects_"+tag, fsmtest.TextTable(t, func(f fsmtest.Form) string { return w.staffEffect(f.Block) }))
 	}
 }

@@ -76,3 +76,10 @@ func TestANewOnlyBlockCoversNoOther(t *testing.T) {
 		t.Error("it covers only blocks like itself")
 	}
 }
+
+func TestTheCustomersTextForEveryForm(t *testing.T) {
+	for _, tag := range []string{"en", "ru"} {
+		texts := language.For(nil, tag)
+		fsmtest.Golden(t, "effects_"+tag, fsmtest.TextTable(t, func(f fsmtest.Form) string { return Effect(texts, f.Block) }))
+	}
+}
