@@ -144,7 +144,7 @@ func TestSlowAVolumeIsLookedAfter(t *testing.T) {
 	a.serves("later")
 }
 
-// TestSlowAVolumeOnAHostOfTheLastRelease: the app's process is from before the upgrade of its host, and must be replaced at an update.
+// TestSlowAVolumeOnAHostOfTheLastRelease: the app's process is from before the upgrade of its host, and must carry out an update.
 //
 //test:upgrade it runs the last release
 func TestSlowAVolumeOnAHostOfTheLastRelease(t *testing.T) {
