@@ -252,6 +252,46 @@ func TestReleaseTunnelsStayEncryptedInAnUpgrade(t *testing.T) {
 	v.awaitReadable(t, false)
 }
 
+// TestReleaseATunnelInClearTextBecomesEncrypted begins with a home node that can't encrypt, and then removes one obstacle after the other.
+//
+//test:norace it runs under emulation
+func TestReleaseATunnelInClearTextBecomesEncrypted(t *testing.T) {
+	t.Parallel()
+	if !nstest.InDebian() {
+		t.Log(debianWithAgents(t).Run(t, "^"+t.Name()+"$"))
+		return
+	}
+	s := spiedSite(t, binary(t))
+	s.configure(t, "node-3", "allow_clear_text = true")
+	restartHome := func(script string) {
+		t.Helper()
+		s.stopAgent(t, "node-1")
+		in(t, s.ns("node-1"), "sh", "-c", script)
+		s.launchAgent(t, "node-1")
+		if err := s.AwaitAnswer(t.Context(), "node-1"); err != nil {
+			t.Fatal(err)
+		}
+	}
+	restartHome("ip link delete palwg; ip link add palwg type bridge")
+	s.awaitProblem(t, "node-1", "node-1 can't encrypt tunnels", true)
+	v := s.newVM(t, "10.90.9.1/16", routerA, s.into("br0"))
+	v.start(t, "node-1")
+	v.migrate(t, "node-3")
+	v.awaitLink(t, "node-1", "")
+	v.awaitReadable(t, true)
+
+	lost := v.countLosses(t)
+	in(t, s.ns("node-3"), "nft", `add table inet closed { chain in { type filter hook input priority 0; iifname "palwg" drop; }; }`)
+	restartHome("ip link delete palwg")
+	s.awaitProblem(t, "node-1", "node-1 can't encrypt tunnels", false)
+	v.awaitReadable(t, true)
+	in(t, s.ns("node-3"), "nft", "delete table inet closed")
+	v.awaitReadable(t, false)
+	if n := lost(); n > 5 {
+		t.Errorf("the VM was offline: it lost %d pings, of 10 a second", n)
+	}
+}
+
 // countLosses lets the VM ping the outside, until the returned function is called.
 func (v *vm) countLosses(t *testing.T) (lost func() int) {
 	t.Helper()
