@@ -13,6 +13,6 @@ import (
 //test:norace it runs under emulation
 func TestSlowDebiansKernel(t *testing.T) {
 	const tests = "^(TestGolden|TestKindsGolden|TestKindsRestart|TestMissing|TestEveryPath|TestRejectHolds|TestRedirectHolds|TestLimitCountsOnce" +
-		"|TestMacvtap|TestDevicesPartial|TestTagged|TestLimitOnCard|TestCopiedLaterIndex)$/^[^u]" // without the subtest "userspace switch"
-	nstest.Debian{Modules: []string{"br_netfilter", "veth", "nf_tables", "macvtap"}, Cards: true}.Run(t, tests)
+		"|TestMacvtap|TestDevicesPartial|TestTagged|TestLimitOnNIC|TestCopiedLaterIndex)$/^[^u]" // without the subtest "userspace switch"
+	nstest.Debian{Modules: []string{"br_netfilter", "veth", "nf_tables", "macvtap"}, NICs: true}.Run(t, tests)
 }

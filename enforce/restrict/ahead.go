@@ -10,7 +10,7 @@ import (
 // ahead follows the blocks of a restriction with Definition.Precedes, so that a round need not read all blocks of the fleet.
 type ahead struct {
 	targets map[string]fsm.Target // of the open blocks that the restriction enforces, by block; nil until the state was read
-	cards   map[string][]Card     // of the VMs in State.Elsewhere, as of the last round
+	matches map[string][]NICMatch // of the VMs in State.Elsewhere, as of the last round
 }
 
 // follow updates the targets. It must be called with every change.
@@ -36,7 +36,7 @@ func (a *ahead) follow(c *Change, enforces func(*fsm.Block) bool) {
 	}
 }
 
-// find returns the targeted VMs that are not this node's, in the order of their ids, and notes their cards.
+// find returns the targeted VMs that are not this node's, in the order of their ids, and notes their NICs.
 func (a *ahead) find(s *State, ofThisNode func(id string) bool) (elsewhere []*fsm.VM) {
 	vms := map[string]*fsm.VM{}
 	for _, t := range a.targets {
@@ -50,9 +50,9 @@ func (a *ahead) find(s *State, ofThisNode func(id string) bool) (elsewhere []*fs
 	}
 	maps.DeleteFunc(vms, func(id string, _ *fsm.VM) bool { return ofThisNode(id) })
 	h := hostOf(s, nil)
-	a.cards = make(map[string][]Card, len(vms))
+	a.matches = make(map[string][]NICMatch, len(vms))
 	for _, id := range slices.Sorted(maps.Keys(vms)) {
-		elsewhere, a.cards[id] = append(elsewhere, vms[id]), h.cardsAhead(vms[id])
+		elsewhere, a.matches[id] = append(elsewhere, vms[id]), h.matchesAhead(vms[id])
 	}
 	return elsewhere
 }
@@ -63,7 +63,7 @@ func (a *ahead) outdatedBy(view *fsm.View, changed *fsm.VM, enforces func(*fsm.B
 	if len(a.targets) == 0 {
 		return false
 	}
-	if _, found := a.cards[changed.ID]; found {
+	if _, found := a.matches[changed.ID]; found {
 		return true
 	}
 	for _, t := range []fsm.Target{{VM: changed.ID}, {Account: changed.Owner}, {ToVM: changed.ID}, {ToAccount: changed.Owner}} {
@@ -74,27 +74,27 @@ func (a *ahead) outdatedBy(view *fsm.View, changed *fsm.VM, enforces func(*fsm.B
 	return false
 }
 
-// cardsChanged reports whether another VM or a node has taken or released an address by which a VM elsewhere is recognized.
-func (a *ahead) cardsChanged(s *State) bool {
-	if len(a.cards) == 0 {
+// matchesChanged reports whether another VM or a node has taken or released an address by which a VM elsewhere is recognized.
+func (a *ahead) matchesChanged(s *State) bool {
+	if len(a.matches) == 0 {
 		return false
 	}
 	h := hostOf(s, nil)
-	for id, cards := range a.cards {
-		if vm, known := s.View.VM(id); !known || !slices.Equal(cards, h.cardsAhead(vm)) {
+	for id, matches := range a.matches {
+		if vm, known := s.View.VM(id); !known || !slices.Equal(matches, h.matchesAhead(vm)) {
 			return true
 		}
 	}
 	return false
 }
 
-// cardsAhead returns the cards by which this node would recognize a VM of another node before the hypervisor has reported it.
-func (h *host) cardsAhead(vm *fsm.VM) (cards []Card) {
+// matchesAhead returns the matches by which this node would recognize a VM of another node before the hypervisor has reported it.
+func (h *host) matchesAhead(vm *fsm.VM) (matches []NICMatch) {
 	for _, n := range vm.NICs {
 		if !fsm.FixedTap(n.Tap) && n.Tap != Venet { // the name means something only on the VM's node
 			n.Tap = ""
 		}
-		cards = append(cards, h.cardsAtBoot(vm, n)...)
+		matches = append(matches, h.matchesAtBoot(vm, n)...)
 	}
-	return cards
+	return matches
 }

@@ -17,11 +17,11 @@ func Hook(d fsm.Direction) string {
 	return "prerouting"
 }
 
-// Everywhere returns a table for bridges, for routing, and for the devices among the cards. Its base chains must be at Hook.
-func Everywhere(t table.Table, cards []Card) []table.Table {
+// Everywhere returns a table for bridges, for routing, and for the devices among the NICs. Its base chains must be at Hook.
+func Everywhere(t table.Table, matches []NICMatch) []table.Table {
 	bridged, routed := t, t
 	bridged.Family, routed.Family = table.Bridge, table.Inet
-	return append([]table.Table{bridged, routed}, OnDevices(t, cards)...)
+	return append([]table.Table{bridged, routed}, OnDevices(t, matches)...)
 }
 
 // VLAN0 names an optional chain for frames with the tag of VLAN 0 that a VM sends through a macvtap. Rules can't read the headers behind a
@@ -33,18 +33,18 @@ const (
 	macvtapSuffix = "_macvtap"
 )
 
-// OnDevices translates a table for bridges to the family netdev. It returns none if no card is on macvtap or Open vSwitch.
+// OnDevices translates a table for bridges to the family netdev. It returns none if no NIC is on macvtap or Open vSwitch.
 //
 // A port of Open vSwitch is like one of a bridge: what the VM sends comes in there. On a macvtap it goes out, so macvtaps get a mirror
 // image of each chain.
-func OnDevices(t table.Table, cards []Card) []table.Table {
-	if !slices.ContainsFunc(cards, func(c Card) bool { return c.Family() == table.Netdev }) {
+func OnDevices(t table.Table, matches []NICMatch) []table.Table {
+	if !slices.ContainsFunc(matches, func(c NICMatch) bool { return c.Family() == table.Netdev }) {
 		return nil
 	}
 	out := table.Table{Family: table.Netdev, Sets: t.Sets, Devices: map[string]table.Device{}}
 	from, to := table.Chain{Name: fromVM}, table.Chain{Name: toVM}
 	for _, c := range t.Chains {
-		// A device's card is never recognized by its MAC address, and nft could not load such a rule here as it prints it.
+		// A device's NIC is never recognized by its MAC address, and nft could not load such a rule here as it prints it.
 		c.Rules = slices.DeleteFunc(slices.Clone(c.Rules), func(rule string) bool {
 			return strings.HasPrefix(rule, ByMAC.Field(fsm.Out)) || strings.HasPrefix(rule, ByMAC.Field(fsm.In))
 		})
@@ -63,7 +63,7 @@ func OnDevices(t table.Table, cards []Card) []table.Table {
 		sent.Rules = append([]string{"@ll,96,16 0x8100" + inVLAN0, "@ll,96,16 0x88a8" + inVLAN0}, sent.Rules...)
 	}
 	out.Chains = append(out.Chains, from, to, sent, mirror(to))
-	for _, c := range cards {
+	for _, c := range matches {
 		switch {
 		case c.Device == 0:
 		case c.Network == fsm.NetworkMacvtap:

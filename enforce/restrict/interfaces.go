@@ -29,7 +29,7 @@ func (p *Plan[T]) InterfaceSets(rules *Rules) []table.Set {
 		if g.Here {
 			running[id] = g.NICs
 		}
-		for _, c := range g.Cards {
+		for _, c := range g.Matches {
 			if c.Key == ByInterface {
 				taps = append(taps, c.Element)
 			}

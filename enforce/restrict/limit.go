@@ -19,7 +19,7 @@ func ByteLimit(rate uint64) string {
 	return fmt.Sprintf("%d bytes/second burst 128 kbytes", min(rate, math.MaxUint32))
 }
 
-// Limit returns rules that drop what each of the cards sends or gets above the rate of a block, and the sets of their meters.
+// Limit returns rules that drop what each of the NICs sends or gets above the rate of a block, and the sets of their meters.
 func (s Set) Limit(block string, rate fsm.Rate, d fsm.Direction) (rules []string, meters []table.Set) {
 	for _, k := range s.Keys() {
 		drops, sets := DropAbove(block, rate, k, d)
@@ -74,7 +74,7 @@ func SpareControl(name string, ports []fsm.PortRange, k Key, d fsm.Direction) (r
 	return rules, meters
 }
 
-// SpareControl is the function of that name for the cards of a set.
+// SpareControl is the function of that name for the NICs of a set.
 func (s Set) SpareControl(ports []fsm.PortRange, d fsm.Direction) (rules []string, meters []table.Set) {
 	for _, k := range s.Keys() {
 		spared, sets := SpareControl(s.Name, ports, k, d)

@@ -35,7 +35,7 @@ func (r *Enforcer[T]) plan(c *Change) (*outcome[T], error) {
 	}
 	if p.View == nil { // an outdated state may give an address to the wrong VM
 		p.Guests, p.ids, sameGuests = maps.Clone(p.Guests), nil, false
-		keepCardsAtBoot(p.Guests, r.record.Guests)
+		keepMatchesAtBoot(p.Guests, r.record.Guests)
 	}
 	if !sameGuests {
 		changed.tail = nil
@@ -71,7 +71,7 @@ func (r *Enforcer[T]) decide(s *State) []Measure[T] {
 	}
 	measures := r.def.Decide(s)
 	for i, m := range measures {
-		measures[i].Ahead = r.ahead.cards[m.VM]
+		measures[i].Ahead = r.ahead.matches[m.VM]
 	}
 	return measures
 }
@@ -119,9 +119,9 @@ func savedGuests(saved map[string]Guest, c *Change, booting bool) map[string]Gue
 	guests := make(map[string]Guest, len(saved))
 	for id, g := range saved {
 		if booting {
-			g.Cards = g.AtBoot
+			g.Matches = g.AtBoot
 		}
-		g.Cards, g.AtBoot, g.NICs = withoutOthers(g.Cards, id, owners), withoutOthers(g.AtBoot, id, owners), slices.Clone(g.NICs)
+		g.Matches, g.AtBoot, g.NICs = withoutOthers(g.Matches, id, owners), withoutOthers(g.AtBoot, id, owners), slices.Clone(g.NICs)
 		for i, n := range g.NICs {
 			if owner, known := owners[n.Tap]; known && owner != id && !onVenet(n) {
 				g.NICs[i].Tap = ""
@@ -132,16 +132,16 @@ func savedGuests(saved map[string]Guest, c *Change, booting bool) map[string]Gue
 	return guests
 }
 
-// withoutOthers returns the cards of a VM without the interfaces that other VMs have now; see tapOwners.
-func withoutOthers(cards []Card, vm string, owners map[string]string) []Card {
-	return slices.DeleteFunc(slices.Clone(cards), func(card Card) bool {
-		owner, known := owners[card.Element]
+// withoutOthers returns the NICs of a VM without the interfaces that other VMs have now; see tapOwners.
+func withoutOthers(matches []NICMatch, vm string, owners map[string]string) []NICMatch {
+	return slices.DeleteFunc(slices.Clone(matches), func(nic NICMatch) bool {
+		owner, known := owners[nic.Element]
 		return known && owner != vm
 	})
 }
 
-// keepCardsAtBoot gives guests the saved cards for the next boot, and adds the saved guests that have not started again yet.
-func keepCardsAtBoot(guests, saved map[string]Guest) {
+// keepMatchesAtBoot gives guests the saved NICs for the next boot, and adds the saved guests that have not started again yet.
+func keepMatchesAtBoot(guests, saved map[string]Guest) {
 	for id, g := range guests {
 		g.AtBoot = saved[id].AtBoot
 		guests[id] = g

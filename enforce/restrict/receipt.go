@@ -47,7 +47,7 @@ func (o *outcome[T]) conclude(rules Rules, unhooked map[string]error, noDevices 
 		if g.Unseen != "" {
 			unseen[id] = g.Unseen
 		}
-		for _, c := range g.Cards {
+		for _, c := range g.Matches {
 			if err := cmp.Or(noDevices, unhooked[c.Interface()]); err != nil && c.Family() == table.Netdev {
 				unseen[id], lacksChains = fmt.Sprintf("interface %s: %v", c.Interface(), err), true
 			}

@@ -104,9 +104,9 @@ type Measure[T any] struct {
 
 	// Decide leaves the other fields empty.
 
-	Ahead []Card    `json:"ahead,omitempty"` // the cards of its VM, if that is one of State.Elsewhere
-	Index uint64    `json:"index"`           // a log index at which the state wanted it
-	Since time.Time `json:"-"`               // when it began; zero if an earlier process may have enforced it
+	Ahead []NICMatch `json:"ahead,omitempty"` // the NICs of its VM, if that is one of State.Elsewhere
+	Index uint64     `json:"index"`           // a log index at which the state wanted it
+	Since time.Time  `json:"-"`               // when it began; zero if an earlier process may have enforced it
 }
 
 // OfBlock returns the measure by which a block is enforced for a VM, or for all if vm is "".
@@ -119,7 +119,7 @@ type Plan[T any] struct {
 	Measures []Measure[T]
 	Shared   Shared
 	Guests   map[string]Guest // by id; empty without measures
-	// Booting says that no interface of a VM is known, so that their cards are recognized by addresses.
+	// Booting says that no interface of a VM is known, so that their NICs are recognized by addresses.
 	Booting bool
 	// View is the state from which the measures follow. It is nil if they are the saved ones, because this node's state is older.
 	View  *fsm.View
@@ -154,22 +154,23 @@ func (p *Plan[T]) VMsOf(m *Measure[T]) []string {
 	return append(ids, rest...)
 }
 
-// CardsOf returns the cards of VMs.
-func (p *Plan[T]) CardsOf(vms ...string) (cards []Card) {
+// MatchesOf returns the matches for the NICs of VMs.
+func (p *Plan[T]) MatchesOf(vms ...string) (matches []NICMatch) {
 	for _, id := range vms {
-		cards = append(cards, p.Guests[id].Cards...)
+		matches = append(matches, p.Guests[id].Matches...)
 	}
-	return cards
+	return matches
 }
 
-// CardsOrMACs returns the cards of a VM. If it has no interface yet, they are recognized by their fixed taps or MAC addresses, so that
-// rules are in force before the VM starts or arrives. Other VMs can forge the latter, so they must earn no exception and cause no bill.
-func (p *Plan[T]) CardsOrMACs(vm string) []Card {
+// MatchesOrMACs returns the matches for the NICs of a VM. If it has no interface yet, they are recognized by their fixed taps or MAC
+// addresses, so that rules are in force before the VM starts or arrives. Other VMs can forge the latter, so they must earn no exception
+// and cause no bill.
+func (p *Plan[T]) MatchesOrMACs(vm string) []NICMatch {
 	g := p.Guests[vm]
-	if len(g.Cards) > 0 {
-		return g.Cards
+	if len(g.Matches) > 0 {
+		return g.Matches
 	}
-	return slices.DeleteFunc(slices.Clone(g.AtBoot), func(c Card) bool { return c.Key != ByMAC && c.Key != ByInterface })
+	return slices.DeleteFunc(slices.Clone(g.AtBoot), func(c NICMatch) bool { return c.Key != ByMAC && c.Key != ByInterface })
 }
 
 // Rules is the result of Definition.Render.

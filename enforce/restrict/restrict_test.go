@@ -39,10 +39,10 @@ var mute = restrict.Definition[struct{}]{
 	Render: func(p *restrict.Plan[struct{}]) restrict.Rules {
 		set := restrict.Set{Name: "muted", Counter: true}
 		for _, m := range p.Measures {
-			set.Cards = append(set.Cards, p.CardsOrMACs(m.VM)...)
+			set.Matches = append(set.Matches, p.MatchesOrMACs(m.VM)...)
 		}
 		chain := table.Chain{Name: "sent", Hook: restrict.Hook(fsm.Out), Rules: set.Rules(fsm.Out, "drop")}
-		return restrict.Rules{Tables: restrict.Everywhere(table.Table{Sets: set.Declare(), Chains: []table.Chain{chain}}, set.Cards)}
+		return restrict.Rules{Tables: restrict.Everywhere(table.Table{Sets: set.Declare(), Chains: []table.Chain{chain}}, set.Matches)}
 	},
 }
 
@@ -111,7 +111,7 @@ func unreported(view *fsm.View, nics map[string][]fsm.NIC) restrict.Change {
 	return c
 }
 
-// mutes brings the kernel to a state, and checks which cards it mutes then.
+// mutes brings the kernel to a state, and checks which NICs it mutes then.
 func (n *node) mutes(when string, c restrict.Change, want ...string) {
 	n.t.Helper()
 	featuretest.Sync(n.t, n.Enforcer, c)
@@ -119,13 +119,13 @@ func (n *node) mutes(when string, c restrict.Change, want ...string) {
 	if err != nil {
 		n.t.Fatal(err)
 	}
-	cards := map[string]struct{}{}
+	matches := map[string]struct{}{}
 	for name, elements := range sets {
 		if strings.HasPrefix(name, "muted") {
-			maps.Insert(cards, elements.All())
+			maps.Insert(matches, elements.All())
 		}
 	}
-	if got := slices.Sorted(maps.Keys(cards)); !slices.Equal(got, want) {
+	if got := slices.Sorted(maps.Keys(matches)); !slices.Equal(got, want) {
 		n.t.Errorf("%s, the kernel mutes %q, want %q", when, got, want)
 	}
 }

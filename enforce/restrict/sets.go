@@ -9,10 +9,10 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Key is the part of a packet by which a card is recognized.
+// Key is the part of a packet by which a NIC is recognized.
 type Key string
 
-// A card is recognized by its interface. If others share that, it is recognized by the interface and an address. While the node boots, it
+// A NIC is recognized by its interface. If others share that, it is recognized by the interface and an address. While the node boots, it
 // is recognized by an address alone.
 const (
 	ByInterface  Key = "tap"
@@ -44,8 +44,8 @@ func (k Key) Field(d fsm.Direction) string {
 // Type returns the type of a set of such keys.
 func (k Key) Type() string { return keys[k].setType }
 
-// Interface returns the name of the card's interface on the node, "" if the card is recognized without it.
-func (c Card) Interface() string {
+// Interface returns the name of the NIC's interface on the node, "" if the NIC is recognized without it.
+func (c NICMatch) Interface() string {
 	if !strings.HasPrefix(c.Key.Type(), "ifname") {
 		return ""
 	}
@@ -53,8 +53,8 @@ func (c Card) Interface() string {
 	return name
 }
 
-// Match returns a test for packets from the card (fsm.Out) or to it (fsm.In).
-func (c Card) Match(d fsm.Direction) string {
+// Match returns a test for packets from the NIC (fsm.Out) or to it (fsm.In).
+func (c NICMatch) Match(d fsm.Direction) string {
 	tests := strings.Split(c.Key.Field(d), " . ")
 	for i, value := range strings.Split(c.Element, " . ") {
 		tests[i] += " " + value
@@ -62,20 +62,20 @@ func (c Card) Match(d fsm.Direction) string {
 	return strings.Join(tests, " ")
 }
 
-// Set is a set of cards. In the kernel it is one set for each key, so the number of rules does not depend on the number of VMs.
+// Set is a set of NICs. In the kernel it is one set for each key, so the number of rules does not depend on the number of VMs.
 type Set struct {
 	Name    string
 	Counter bool
-	Cards   []Card
+	Matches []NICMatch
 }
 
-// NameFor returns the name of the set in the kernel that has the cards with a key.
+// NameFor returns the name of the set in the kernel that has the NICs with a key.
 func (s Set) NameFor(k Key) string { return s.Name + "_" + string(k) }
 
-// Keys returns the keys that the cards have. The interface is always one of them, so that most changes leave the rules alone.
+// Keys returns the keys that the NICs have. The interface is always one of them, so that most changes leave the rules alone.
 func (s Set) Keys() []Key {
 	return slices.DeleteFunc([]Key{ByInterface, BySharedIPv4, BySharedIPv6, ByMAC, ByIPv4, ByIPv6}, func(k Key) bool {
-		return k != ByInterface && !slices.ContainsFunc(s.Cards, func(c Card) bool { return c.Key == k })
+		return k != ByInterface && !slices.ContainsFunc(s.Matches, func(c NICMatch) bool { return c.Key == k })
 	})
 }
 
@@ -83,7 +83,7 @@ func (s Set) Keys() []Key {
 func (s Set) Declare() (sets []table.Set) {
 	for _, k := range s.Keys() {
 		var elements []string
-		for _, c := range s.Cards {
+		for _, c := range s.Matches {
 			if c.Key == k {
 				elements = append(elements, c.Element)
 			}
@@ -93,7 +93,7 @@ func (s Set) Declare() (sets []table.Set) {
 	return sets
 }
 
-// Rules returns rules that apply an action to packets from the cards (fsm.Out) or to them (fsm.In).
+// Rules returns rules that apply an action to packets from the NICs (fsm.Out) or to them (fsm.In).
 func (s Set) Rules(d fsm.Direction, action string) (rules []string) {
 	for _, k := range s.Keys() {
 		rules = append(rules, fmt.Sprintf("%s @%s %s", k.Field(d), s.NameFor(k), action))

@@ -58,17 +58,17 @@ func guestWithFixedTap(guests map[string]Guest, nics []fsm.NIC) string {
 	return ""
 }
 
-// started returns a saved guest with new NICs. It keeps the cards of its earlier interfaces, whose counters the agent has not read yet.
+// started returns a saved guest with new NICs. It keeps the matches of its earlier interfaces, whose counters the agent has not read yet.
 func (h *host) started(g Guest, nics []fsm.NIC) Guest {
 	g.Here, g.NICs = true, slices.Clone(nics)
-	g.Cards = slices.DeleteFunc(g.Cards, func(c Card) bool {
+	g.Matches = slices.DeleteFunc(g.Matches, func(c NICMatch) bool {
 		replaced := slices.ContainsFunc(nics, func(n fsm.NIC) bool { return n.Tap == c.Interface() })
 		return c.Interface() == "" || replaced // a packet that also matched by its address would be counted twice
 	})
 	for i, n := range g.NICs {
 		g.NICs[i].Network = h.networkOf(n)
 		if unseen(g.NICs[i]) == "" {
-			g.Cards = append(g.Cards, h.cardsOf(g.NICs[i])...)
+			g.Matches = append(g.Matches, h.matchesOf(g.NICs[i])...)
 		}
 	}
 	return g

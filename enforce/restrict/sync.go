@@ -178,14 +178,14 @@ func (r *Enforcer[T]) outdated(c *Change) bool {
 	}
 	s := &State{View: c.View, Local: &c.Local}
 	if r.def.Outdated == nil {
-		return r.ahead.cardsChanged(s)
+		return r.ahead.matchesChanged(s)
 	}
 	for i := range r.record.Measures {
 		if r.def.Outdated(s, &r.record.Measures[i]) {
 			return true
 		}
 	}
-	return r.ahead.cardsChanged(s)
+	return r.ahead.matchesChanged(s)
 }
 
 // touchesGuest reports whether a VM is one of the guests, or has the MAC address of one.

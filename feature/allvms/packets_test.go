@@ -225,7 +225,7 @@ func TestRulesDoNotGrowWithVMs(t *testing.T) {
 		m, guests := measure{Block: "b1", Terms: terms{Direction: fsm.Out, Ports: closePort(fsm.Out).Ports}}, map[string]restrict.Guest{}
 		for i := range vms {
 			name := fmt.Sprintf("vnet%06d", i)
-			guests[name], m.Exempt = restrict.Guest{Cards: []restrict.Card{{Key: restrict.ByInterface, Element: name}}}, append(m.Exempt, name)
+			guests[name], m.Exempt = restrict.Guest{Matches: []restrict.NICMatch{{Key: restrict.ByInterface, Element: name}}}, append(m.Exempt, name)
 		}
 		for _, c := range render(&plan{Measures: []measure{m}, Guests: guests}).Tables[0].Chains {
 			if n += len(c.Rules); c.Hook != "" && len(c.Rules) != 1 {

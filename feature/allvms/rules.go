@@ -15,17 +15,17 @@ const priority = -490
 
 func render(p *plan) (rules restrict.Rules) {
 	var t table.Table
-	var cards []restrict.Card
+	var nics []restrict.NICMatch
 	if !p.Booting {
 		t.Sets = p.InterfaceSets(&rules)
 	}
 	unreadable := table.Chain{Name: restrict.VLAN0}
 	for _, m := range p.Measures {
-		affected := p.CardsOf(p.VMsOf(&m)...)
-		cards = append(cards, affected...)
-		set, chainsOf := restrict.Set{Name: m.Block + "_exempt", Cards: p.CardsOf(m.Exempt...)}, allBut
+		affected := p.MatchesOf(p.VMsOf(&m)...)
+		nics = append(nics, affected...)
+		set, chainsOf := restrict.Set{Name: m.Block + "_exempt", Matches: p.MatchesOf(m.Exempt...)}, allBut
 		if p.Booting { // the node's own interfaces can't be told from those of VMs yet
-			set, chainsOf = restrict.Set{Name: m.Block + "_vms", Cards: affected}, only
+			set, chainsOf = restrict.Set{Name: m.Block + "_vms", Matches: affected}, only
 		}
 		t.Sets = append(append(t.Sets, set.Declare()...), restrict.DropCounters(m.Block))
 		if !p.Booting && m.Terms.Direction != fsm.In {
@@ -42,7 +42,7 @@ func render(p *plan) (rules restrict.Rules) {
 		t.Chains = append(t.Chains, entryChains(p.Measures, d)...)
 	}
 	t.Chains = append(t.Chains, unreadable)
-	rules.Tables = restrict.Everywhere(t, cards)
+	rules.Tables = restrict.Everywhere(t, nics)
 	return rules
 }
 
@@ -111,7 +111,7 @@ func openingRules(p *plan, m *measure, d fsm.Direction) (rules []string, sets []
 		if !slices.Contains(restrict.Directions(open.Direction), d) {
 			continue
 		}
-		vms := restrict.Set{Name: fmt.Sprintf("%s_open%d", chainName(m, d), i), Cards: p.CardsOf(open.VMs...)}
+		vms := restrict.Set{Name: fmt.Sprintf("%s_open%d", chainName(m, d), i), Matches: p.MatchesOf(open.VMs...)}
 		sets = append(sets, vms.Declare()...)
 		for _, match := range matches(&terms{Ports: open.Ports}) {
 			for _, pass := range append(vms.Rules(d, "return"), remoteRules(open.Remotes, d)...) {
@@ -122,7 +122,7 @@ func openingRules(p *plan, m *measure, d fsm.Direction) (rules []string, sets []
 	return rules, sets
 }
 
-// only returns a chain that applies a block to the cards of a set, and the sets of its meters.
+// only returns a chain that applies a block to the NICs of a set, and the sets of its meters.
 func only(vms restrict.Set, m *measure, d fsm.Direction) (chains []table.Chain, meters []table.Set) {
 	chain, drops := firstChain(m, d), vms.Rules(d, restrict.Drop(m.Block))
 	if len(m.Terms.Ports) == 0 {

@@ -80,7 +80,7 @@ func (g *antiSpoofer) publish(p *plan) {
 		if b.reportOnly {
 			continue
 		}
-		if len(b.cards) > 0 {
+		if len(b.nics) > 0 {
 			restricted++
 		}
 		if b.why != "" {
@@ -125,7 +125,7 @@ func (g *antiSpoofer) Report(_ context.Context, vm string) *nodeReport {
 	if why := g.tables.Broken(); why != "" {
 		r.Why = why
 	} else if !b.reportOnly {
-		r.MACs, r.Addresses = len(b.cards) > 0, b.addresses
+		r.MACs, r.Addresses = len(b.nics) > 0, b.addresses
 	}
 	return r
 }

@@ -82,9 +82,9 @@ func termsOf(vm *fsm.VM) terms {
 	return t
 }
 
-// binding says how one VM is restricted. Its addresses are allowed on all its cards, because it may move one from card to card.
+// binding says how one VM is restricted. Its addresses are allowed on all its NICs, because it may move one from NIC to NIC.
 type binding struct {
-	cards     []restrict.Card // none: the VM is not restricted
+	nics      []restrict.NICMatch // none: the VM is not restricted
 	macs      []fsm.MAC
 	prefixes  []netip.Prefix
 	addresses bool   // false: no address of the VM is known, so only its hardware addresses are enforced
@@ -103,7 +103,7 @@ func keyOf(p *plan) restrict.Key {
 		return restrict.ByInterface
 	}
 	for _, g := range p.Guests {
-		if slices.ContainsFunc(g.Cards, func(c restrict.Card) bool { return c.Key == restrict.ByMAC }) {
+		if slices.ContainsFunc(g.Matches, func(c restrict.NICMatch) bool { return c.Key == restrict.ByMAC }) {
 			return restrict.ByMAC
 		}
 	}
@@ -116,9 +116,9 @@ func bind(p *plan, m *measure) binding {
 	b := binding{why: guest.Unseen, prefixes: slices.Concat(m.Terms.Prefixes, addressesOf(guest.NICs))}
 	b.addresses = slices.ContainsFunc(b.prefixes, func(p netip.Prefix) bool { return !p.Addr().IsLinkLocalUnicast() })
 	b.prefixes = append(b.prefixes, m.Terms.Extra...)
-	for _, c := range guest.Cards {
+	for _, c := range guest.Matches {
 		if c.Key == keyOf(p) {
-			b.cards = append(b.cards, c)
+			b.nics = append(b.nics, c)
 		} else if !p.Booting {
 			b.why = cmp.Or(b.why, fmt.Sprintf("other VMs have its interface %s, too", c.Interface()))
 		}
@@ -129,7 +129,7 @@ func bind(p *plan, m *measure) binding {
 		}
 	}
 	switch {
-	case len(b.cards) == 0:
+	case len(b.nics) == 0:
 		return binding{why: cmp.Or(b.why, "its interfaces on this node are not known")}
 	case len(b.macs) == 0:
 		return binding{why: "its hardware addresses are not known"}

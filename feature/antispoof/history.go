@@ -126,7 +126,7 @@ func (g *antiSpoofer) count(ctx context.Context) {
 	vmOf := map[string]string{}
 	for id, b := range g.bound {
 		h := g.histories[id]
-		for _, c := range b.cards {
+		for _, c := range b.nics {
 			vmOf[c.Element] = id
 			dropped, reported := increase(droppedSet, c.Element), increase(reportedSet, c.Element)
 			h.dropped, h.reported = h.dropped.Plus(dropped), h.reported.Plus(reported)

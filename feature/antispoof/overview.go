@@ -43,7 +43,7 @@ func (g *antiSpoofer) overview(context.Context, struct{}) *spoofingOverview {
 	defer g.mu.Unlock()
 	out := &spoofingOverview{}
 	for id, b := range g.bound {
-		if len(b.cards) > 0 {
+		if len(b.nics) > 0 {
 			out.Checked++
 			if !b.addresses {
 				out.OnlyMAC++

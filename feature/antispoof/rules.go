@@ -28,10 +28,10 @@ const (
 	priority = -510
 )
 
-// allowed has the elements of the sets. Each begins with the key of a card.
+// allowed has the elements of the sets. Each begins with the key of a NIC.
 type allowed struct {
 	key       restrict.Key
-	cards     table.Elements
+	nics      table.Elements
 	reported  table.Elements
 	macs      table.Elements
 	addresses map[prefixSet]table.Elements
@@ -50,14 +50,14 @@ func (p prefixSet) String() string {
 	return fmt.Sprintf("a6_%d", p.bits)
 }
 
-// render returns tables that drop every packet of a restricted card unless a rule accepts it.
+// render returns tables that drop every packet of a restricted NIC unless a rule accepts it.
 func render(p *plan) restrict.Rules {
-	var cards []restrict.Card
+	var nics []restrict.NICMatch
 	var keys, reported, macs []string
 	addresses := map[prefixSet][]string{}
 	for _, b := range bindings(p) {
-		for _, c := range b.cards {
-			cards, keys = append(cards, c), append(keys, c.Element)
+		for _, c := range b.nics {
+			nics, keys = append(nics, c), append(keys, c.Element)
 			if b.reportOnly {
 				reported = append(reported, c.Element)
 			}
@@ -70,11 +70,11 @@ func render(p *plan) restrict.Rules {
 			}
 		}
 	}
-	if len(cards) == 0 {
+	if len(nics) == 0 {
 		return restrict.Rules{}
 	}
 	a := allowed{
-		key: keyOf(p), cards: table.ElementsOf(keys...), reported: table.ElementsOf(reported...), macs: table.ElementsOf(macs...),
+		key: keyOf(p), nics: table.ElementsOf(keys...), reported: table.ElementsOf(reported...), macs: table.ElementsOf(macs...),
 		addresses: map[prefixSet]table.Elements{},
 	}
 	for set, elements := range addresses {
@@ -83,7 +83,7 @@ func render(p *plan) restrict.Rules {
 	bridged, routed := a.table(table.Bridge), a.table(table.Inet)
 	index := table.ElementsOf(fmt.Sprintf("%#08x . %#08x", p.Index>>32, uint32(p.Index)))
 	routed.Sets = append(routed.Sets, table.Set{Name: indexSet, Type: "mark . mark", Elements: index})
-	tables := append(restrict.OnDevices(a.table(table.Netdev), cards), bridged, routed)
+	tables := append(restrict.OnDevices(a.table(table.Netdev), nics), bridged, routed)
 	if !p.Booting { // this family sees the ARP of guests without a bridge
 		tables = append(tables, a.table(table.ARP))
 	}
@@ -91,22 +91,22 @@ func render(p *plan) restrict.Rules {
 }
 
 func (a *allowed) table(f table.Family) table.Table {
-	card := a.key.Type()
+	nic := a.key.Type()
 	t := table.Table{Family: f, Chains: a.chains(f), Sets: []table.Set{
-		{Name: macSet, Type: card + " . ether_addr", Elements: a.macs},
-		{Name: droppedSet, Type: card, Counter: true, Elements: a.cards},
-		{Name: reportedSet, Type: card, Counter: true, Elements: a.reported},
-		{Name: tapSet, Type: card, Elements: a.cards},
+		{Name: macSet, Type: nic + " . ether_addr", Elements: a.macs},
+		{Name: droppedSet, Type: nic, Counter: true, Elements: a.nics},
+		{Name: reportedSet, Type: nic, Counter: true, Elements: a.reported},
+		{Name: tapSet, Type: nic, Elements: a.nics},
 	}}
 	if f == table.Bridge || f == table.Netdev {
-		t.Sets = append(t.Sets, table.Set{Name: macSet + "_raw", Type: card + " . ether_addr", Elements: a.macs, Raw: true})
+		t.Sets = append(t.Sets, table.Set{Name: macSet + "_raw", Type: nic + " . ether_addr", Elements: a.macs, Raw: true})
 	}
 	for _, p := range a.prefixes() {
 		if p.v4 {
-			t.Sets = append(t.Sets, table.Set{Name: p.String(), Type: card + " . ipv4_addr", Elements: a.addresses[p]})
+			t.Sets = append(t.Sets, table.Set{Name: p.String(), Type: nic + " . ipv4_addr", Elements: a.addresses[p]})
 		} else if f != table.ARP {
-			t.Sets = append(t.Sets, table.Set{Name: p.String(), Type: card + " . ipv6_addr", Elements: a.addresses[p]},
-				table.Set{Name: p.String() + "_raw", Type: card + " . ipv6_addr", Elements: a.addresses[p], Raw: true})
+			t.Sets = append(t.Sets, table.Set{Name: p.String(), Type: nic + " . ipv6_addr", Elements: a.addresses[p]},
+				table.Set{Name: p.String() + "_raw", Type: nic + " . ipv6_addr", Elements: a.addresses[p], Raw: true})
 		}
 	}
 	addRecorders(&t, a.key)

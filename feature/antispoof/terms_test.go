@@ -40,8 +40,8 @@ func TestReportedAddressesNeitherStartNorNarrowTheCheck(t *testing.T) {
 func TestOnlyTrustedAddressesOfBillingStartTheCheck(t *testing.T) {
 	address := netip.MustParsePrefix("203.0.113.7/32")
 	vm := &fsm.VM{Assignments: []fsm.Assignment{{Prefix: address, Source: fsm.SourceBilling, Use: fsm.UseOnNIC}}}
-	card := restrict.Card{Key: restrict.ByInterface}
-	p := &plan{Guests: map[string]restrict.Guest{"a": {NICs: []fsm.NIC{{MAC: fsm.MAC{2}}}, Cards: []restrict.Card{card}}}}
+	nic := restrict.NICMatch{Key: restrict.ByInterface}
+	p := &plan{Guests: map[string]restrict.Guest{"a": {NICs: []fsm.NIC{{MAC: fsm.MAC{2}}}, Matches: []restrict.NICMatch{nic}}}}
 	for _, trusted := range []bool{false, true} {
 		if trusted {
 			vm.Assignments = append(vm.Assignments, fsm.Assignment{Prefix: address, Source: fsm.SourceTrustedBilling, Use: fsm.UseAllowed})

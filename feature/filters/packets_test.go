@@ -344,8 +344,8 @@ func TestTheEntryChainDoesNotGrowWithBlocks(t *testing.T) {
 		vm := fmt.Sprint("vm", i)
 		p.Measures = append(p.Measures, measure{VM: vm, Block: fmt.Sprint("b", i+1), Terms: terms{List: "cn", NewOnly: true}})
 		p.Guests[vm] = restrict.Guest{
-			Cards:  []restrict.Card{{Key: restrict.ByInterface, Element: vm}},
-			AtBoot: []restrict.Card{{Key: restrict.ByMAC, Element: fsm.MAC{2, byte(i)}.String()}},
+			Matches: []restrict.NICMatch{{Key: restrict.ByInterface, Element: vm}},
+			AtBoot:  []restrict.NICMatch{{Key: restrict.ByMAC, Element: fsm.MAC{2, byte(i)}.String()}},
 		}
 	}
 	var lookups int

@@ -35,7 +35,7 @@ type layout struct {
 	table.Table
 	plan  *plan
 	rules restrict.Rules
-	cards []restrict.Card
+	nics  []restrict.NICMatch
 	lists map[string]*list
 }
 
@@ -69,7 +69,7 @@ func (r *renderer) render(p *plan) restrict.Rules {
 	l.addSpared()
 	entry = append(entry, l.addVMs(vms, ofVM)...)
 	l.Chains = append(l.Chains, table.Chain{Name: restrict.Hook(fsm.In), Hook: restrict.Hook(fsm.In), Priority: priority, Rules: entry})
-	l.rules.Tables = restrict.Everywhere(l.Table, l.cards)
+	l.rules.Tables = restrict.Everywhere(l.Table, l.nics)
 	return l.rules
 }
 
@@ -147,14 +147,14 @@ func passing(t *terms) []string {
 
 // forAllVMs returns the rules that go to a chain with the packets to any VM that is not exempt from a block.
 func (l *layout) forAllVMs(m *measure, chain string) []string {
-	affected := l.plan.CardsOf(l.plan.VMsOf(m)...)
-	l.cards = append(l.cards, affected...)
+	affected := l.plan.MatchesOf(l.plan.VMsOf(m)...)
+	l.nics = append(l.nics, affected...)
 	if l.plan.Booting { // the node's own interfaces can't be told from those of VMs yet
-		vms := restrict.Set{Name: m.Block + "_vms", Cards: affected}
+		vms := restrict.Set{Name: m.Block + "_vms", Matches: affected}
 		l.Sets = append(l.Sets, vms.Declare()...)
 		return vms.Rules(fsm.In, "goto "+chain)
 	}
-	exempt := restrict.Set{Name: m.Block + "_exempt", Cards: l.plan.CardsOf(m.Exempt...)}
+	exempt := restrict.Set{Name: m.Block + "_exempt", Matches: l.plan.MatchesOf(m.Exempt...)}
 	l.Sets = append(l.Sets, exempt.Declare()...)
 	return restrict.ForAnyVM(fsm.In, exempt.Rules(fsm.In, "return"), chain)
 }
@@ -165,8 +165,8 @@ func (l *layout) addVMs(vms []string, ofVM map[string][]*measure) (entry []strin
 	for _, vm := range vms {
 		name, rules := chainOfVM(ofVM[vm])
 		guest := l.plan.Guests[vm]
-		l.cards = append(l.cards, guest.Cards...)
-		for _, c := range slices.Concat(guest.Cards, guest.AtBoot, ofVM[vm][0].Ahead) {
+		l.nics = append(l.nics, guest.Matches...)
+		for _, c := range slices.Concat(guest.Matches, guest.AtBoot, ofVM[vm][0].Ahead) {
 			if chains[c.Key] == nil {
 				chains[c.Key] = map[string]string{}
 			}

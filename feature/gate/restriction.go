@@ -23,7 +23,7 @@ type terms struct {
 	Rate     uint64 `json:"rate,omitempty"`     // how many packets of new connections pass in a second
 	Arriving bool   `json:"arriving,omitempty"` // the VM migrates to this node, and does not run here yet
 	// Links lead from this node to the VM in another subnet. Their names come from the state, so they are the same after a boot.
-	Links []restrict.Card `json:"links,omitempty"`
+	Links []restrict.NICMatch `json:"links,omitempty"`
 
 	Adaptive bool           `json:"adaptive,omitempty"` // the block has no rate, so Rate is only the lowest one
 	Usual    usage.Load     `json:"usual,omitzero"`
@@ -87,17 +87,17 @@ func (g *gates) decide(s *restrict.State) (measures []measure) {
 }
 
 // linksFromHere returns the links whose home node this is, by VM.
-func linksFromHere(s *restrict.State) map[string][]restrict.Card {
-	links := map[string][]restrict.Card{}
+func linksFromHere(s *restrict.State) map[string][]restrict.NICMatch {
+	links := map[string][]restrict.NICMatch{}
 	for _, l := range feature.LinksOf(s.View) {
 		if l.Home.Node != s.Local.Node {
 			continue
 		}
-		card := restrict.Card{Key: restrict.ByInterface, Element: l.Tunnel, Network: fsm.NetworkBridge}
+		nic := restrict.NICMatch{Key: restrict.ByInterface, Element: l.Tunnel, Network: fsm.NetworkBridge}
 		if l.Gateway != nil {
-			card.Network = fsm.NetworkRouted
+			nic.Network = fsm.NetworkRouted
 		}
-		links[l.VM] = append(links[l.VM], card)
+		links[l.VM] = append(links[l.VM], nic)
 	}
 	return links
 }

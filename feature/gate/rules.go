@@ -15,9 +15,9 @@ import (
 // learnTime is how long a VM's connections are learned before its gate closes. Connections that are busy during that time lose no packet.
 const learnTime = 500 * time.Millisecond
 
-// place is a way from this node to a VM: the VM's own card, or the link to a VM in another subnet.
+// place is a way from this node to a VM: the VM's own NIC, or the link to a VM in another subnet.
 type place struct {
-	restrict.Card
+	restrict.NICMatch
 	vm     string
 	gate   *settings // nil if connections are only learned
 	closed bool      // the gate discards what exceeds the rate
@@ -44,11 +44,11 @@ func render(p *plan) (rules restrict.Rules) {
 		switch of := slices.DeleteFunc(slices.Clone(places), func(p place) bool { return p.Family() != family }); {
 		case len(of) == 0:
 		case family == table.Netdev:
-			var cards []restrict.Card
+			var nics []restrict.NICMatch
 			for _, at := range of {
-				cards = append(cards, at.Card)
+				nics = append(nics, at.NICMatch)
 			}
-			rules.Tables = append(rules.Tables, restrict.OnDevices(tableOf(family, of), cards)...)
+			rules.Tables = append(rules.Tables, restrict.OnDevices(tableOf(family, of), nics)...)
 		default:
 			rules.Tables = append(rules.Tables, tableOf(family, of))
 		}
@@ -83,11 +83,11 @@ func placesOf(p *plan, rules *restrict.Rules) (places []place) {
 	for _, vm := range slices.Sorted(maps.Keys(termsOf)) {
 		gate := termsOf[vm]
 		closed := gate.Rate > 0 && !p.Now.Before(learned[vm])
-		cards := p.CardsOrMACs(vm)
+		nics := p.MatchesOrMACs(vm)
 		if len(gate.Links) > 0 { // by its MAC address, a packet would meet the gate at each bridge before the link
-			cards = p.CardsOf(vm)
+			nics = p.MatchesOf(vm)
 		}
-		for _, c := range cards {
+		for _, c := range nics {
 			places = append(places, place{c, vm, gateOf[vm], closed && !gate.Arriving})
 		}
 		for _, c := range gate.Links {

@@ -163,15 +163,15 @@ func (b *bed) blocks() (kinds []fsm.Kind) {
 	return kinds
 }
 
-// ownCounters returns what a guest has counted on its card.
+// ownCounters returns what a guest has counted on its NIC.
 func (b *bed) ownCounters(guest *testnet.Endpoint) bill.Traffic {
-	var cards []struct {
+	var nics []struct {
 		Stats64 struct{ RX, TX struct{ Bytes uint64 } }
 	}
-	if err := json.Unmarshal([]byte(guest.NS.Run("ip", "-s", "-j", "link", "show", "eth0")), &cards); err != nil {
+	if err := json.Unmarshal([]byte(guest.NS.Run("ip", "-s", "-j", "link", "show", "eth0")), &nics); err != nil {
 		b.t.Fatal(err)
 	}
-	return bill.Traffic{In: cards[0].Stats64.RX.Bytes, Out: cards[0].Stats64.TX.Bytes}
+	return bill.Traffic{In: nics[0].Stats64.RX.Bytes, Out: nics[0].Stats64.TX.Bytes}
 }
 
 // during returns what a guest has counted while a function ran.

@@ -83,7 +83,7 @@ func rules(services, ended []service) table.Table {
 }
 
 // skipBridged excludes packets that only pass a bridge, which br_netfilter shows to the chains as well. It is a rule of its own because
-// `oifkind != bridge` does not match a device without a kind, such as a physical card.
+// `oifkind != bridge` does not match a device without a kind, such as a physical NIC.
 const skipBridged = "meta oifkind bridge return"
 
 // match returns a test for packets to a service.

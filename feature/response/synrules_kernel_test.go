@@ -30,7 +30,7 @@ func TestSynRulesLoadAsPrinted(t *testing.T) {
 	nodeWithSynRules(t).ReloadRuleset()
 }
 
-// TestSynRulesWithoutLinkKind: the service is routed through the loopback device, which has no kind, like a physical card. No server
+// TestSynRulesWithoutLinkKind: the service is routed through the loopback device, which has no kind, like a physical NIC. No server
 // exists, so only the proxy can accept the connection.
 func TestSynRulesWithoutLinkKind(t *testing.T) {
 	node, client := nodeWithSynRules(t), testnet.NewNamespace(t)

@@ -18,9 +18,9 @@ type Debian struct {
 	// OwnClock advances the VM's clock by a nanosecond for each instruction that it runs, and skips the time in which it is idle. So
 	// programs with time limits do not notice that emulation is slow, or that this machine is busy.
 	OwnClock bool
-	// Cards gives the VM the virtio cards eth0 and eth1, which are connected only to each other. Like physical cards, and unlike veths, they
+	// NICs gives the VM the virtio NICs eth0 and eth1, which are connected only to each other. Like physical NICs, and unlike veths, they
 	// have no link kind.
-	Cards bool
+	NICs bool
 }
 
 // InDebian reports whether this program runs in the virtual machine.
@@ -43,7 +43,7 @@ func (d Debian) Run(t *testing.T, tests string) string {
 		m.Files[file] = file
 	}
 	var args []string
-	if d.Cards {
+	if d.NICs {
 		m.Modules = append([]string{"virtio_pci", "virtio_net"}, d.Modules...)
 		for _, id := range []string{"card0", "card1"} {
 			args = append(args, "-netdev", "hubport,hubid=0,id="+id, "-device", "virtio-net-pci,romfile=,netdev="+id)

@@ -182,7 +182,7 @@ const (
 	MetaOIFKind expr.MetaKey = 27 // NFT_META_OIFKIND
 )
 
-// IsBridge matches if an interface is a bridge. The test can't be inverted: a physical card has no kind, and the kernel then ends the rule
+// IsBridge matches if an interface is a bridge. The test can't be inverted: a physical NIC has no kind, and the kernel then ends the rule
 // before it compares anything.
 func IsBridge(key expr.MetaKey) []expr.Any { return MetaIs(key, InterfaceName("bridge")...) }
 

@@ -68,7 +68,7 @@ func renderLinkRules(p *restrict.Plan[connectionAnswers]) restrict.Rules {
 	const priority = -450 // after the chains of blocks
 	chain := table.Chain{Name: "answers", Hook: restrict.Hook(fsm.Out), Priority: priority}
 	for _, m := range p.Measures {
-		for _, c := range p.CardsOrMACs(m.VM) {
+		for _, c := range p.MatchesOrMACs(m.VM) {
 			if c.Key == restrict.ByInterface || c.Key == restrict.ByMAC {
 				chain.Rules = append(chain.Rules, fmt.Sprintf("%s ip daddr %s tcp sport %d drop", c.Match(fsm.Out), m.Terms.Network, m.Terms.Port))
 			}
@@ -90,7 +90,7 @@ func (r connectionRules) inForce(spec connectionSpec) error {
 		}
 	}
 	for _, tap := range spec.taps {
-		if !slices.ContainsFunc(p.CardsOf(spec.link.VM), func(c restrict.Card) bool { return c.Element == tap }) {
+		if !slices.ContainsFunc(p.MatchesOf(spec.link.VM), func(c restrict.NICMatch) bool { return c.Element == tap }) {
 			return notYet
 		}
 	}

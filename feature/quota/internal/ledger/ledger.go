@@ -28,7 +28,7 @@ type Row struct {
 
 // Reading is what the kernel's counters of an interface or address showed when their traffic was last booked.
 type Reading struct {
-	restrict.Card
+	restrict.NICMatch
 	Row    state.RowKey     `json:"row"` // for the traffic from then on
 	At     time.Time        `json:"at"`
 	Bytes  map[Class]uint64 `json:"bytes"`

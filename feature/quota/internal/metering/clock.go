@@ -41,21 +41,21 @@ type createdCounters struct {
 }
 
 // noteBacklog takes the place of endReadings until the clock is confirmed. It does not change the ledger.
-func (m *Meter) noteBacklog(ctx context.Context, p *plan, cards map[string]countedCard) error {
+func (m *Meter) noteBacklog(ctx context.Context, p *plan, nics map[string]countedNIC) error {
 	if m.backlog == nil {
 		m.backlog = &backlog{ended: map[string]map[ledger.Class]uint64{}, created: map[string]createdCounters{}}
 	}
-	counters, err := m.allCounters(ctx, cards)
+	counters, err := m.allCounters(ctx, nics)
 	if err != nil {
 		return err
 	}
 	for element, r := range m.ledger.Open.Readings {
-		goesOn := complete(counters[element]) && keepsCounters(r, cards[element])
+		goesOn := complete(counters[element]) && keepsCounters(r, nics[element])
 		if !goesOn && !m.backlog.hasEnded(element) {
 			m.backlog.ended[element] = counters[element]
 		}
 	}
-	for element, c := range cards {
+	for element, c := range nics {
 		if counters[element] == nil && p.View != nil {
 			m.backlog.created[element] = createdCounters{vm: c.vm, owner: ownerOf(p.View, c.vm), at: time.Now()}
 		}
@@ -88,7 +88,7 @@ func (b *backlog) lastCounters(present map[string]map[ledger.Class]uint64) map[s
 }
 
 // countedFor returns the age of a NIC's counters, if they were created for its present VM and owner before the clock was confirmed.
-func (b *backlog) countedFor(view *fsm.View, c countedCard) (time.Duration, bool) {
+func (b *backlog) countedFor(view *fsm.View, c countedNIC) (time.Duration, bool) {
 	if b == nil {
 		return 0, false
 	}

@@ -28,11 +28,11 @@ var plainName = regexp.MustCompile(fmt.Sprintf(`^[\w.-]{1,%d}`, prefixBytes))
 // fastPath returns rules that count ordinary TCP and UDP between a VM and a public address in one step. Other packets go on to the general
 // rules. Both use the same sets, and the counter is the last test of a rule, so no packet is counted twice. nics are all that are counted
 // or limited, but packets of other interfaces may meet these rules, too.
-func (p *layout) fastPath(family table.Family, d fsm.Direction, nics []restrict.Card) (rules []string) {
+func (p *layout) fastPath(family table.Family, d fsm.Direction, nics []restrict.NICMatch) (rules []string) {
 	if family != table.Netdev { // its hooks are only on the interfaces of VMs
 		rules = skipOtherInterfaces(d, nics)
 	}
-	if limited := p.limited(d); len(limited.Cards) > 0 {
+	if limited := p.limited(d); len(limited.Matches) > 0 {
 		rules = append(rules, limited.Rules(d, restrict.GotoPublic(d))...)
 	}
 	for _, ip := range families() {
@@ -50,7 +50,7 @@ func (p *layout) fastPath(family table.Family, d fsm.Direction, nics []restrict.
 
 // skipOtherInterfaces returns a rule that accepts the packets of interfaces, such as uplinks, whose names share no prefix with the NICs.
 // That is cheaper than a lookup. It returns no rule if the NICs can't all be recognized by a few prefixes.
-func skipOtherInterfaces(d fsm.Direction, nics []restrict.Card) []string {
+func skipOtherInterfaces(d fsm.Direction, nics []restrict.NICMatch) []string {
 	tests := map[string]bool{}
 	for _, nic := range nics {
 		prefix := plainName.FindString(nic.Interface())

@@ -35,20 +35,20 @@ func randomLayout(r *rand.Rand, n *replay.Node) layout {
 	}
 	slices.SortStableFunc(l.networks, func(a, b fsm.Network) int { return b.Prefix.Bits() - a.Prefix.Bits() })
 	for i, port := range replay.Ports()[1:] { // vnet1 belongs to no VM, but its name begins like that of one
-		card := restrict.Card{Key: restrict.ByInterface, Element: port}
+		nic := restrict.NICMatch{Key: restrict.ByInterface, Element: port}
 		switch r.IntN(6) {
 		case 0:
-			card.Key, card.Element = restrict.BySharedIPv4, port+" . 10.7.0.2"
+			nic.Key, nic.Element = restrict.BySharedIPv4, port+" . 10.7.0.2"
 		case 1, 2:
-			card.Network, card.Device = replay.Pick(r, fsm.NetworkMacvtap, fsm.NetworkOpenVSwitch), n.Index[port]
+			nic.Network, nic.Device = replay.Pick(r, fsm.NetworkMacvtap, fsm.NetworkOpenVSwitch), n.Index[port]
 		}
 		l.macs[port], _ = fsm.ParseMAC(replay.MAC(r))
 		if r.IntN(8) > 0 {
-			l.counted = append(l.counted, card)
+			l.counted = append(l.counted, nic)
 		}
 		if r.IntN(4) == 0 {
 			closed := ruleTerms{Direction: replay.Pick(r, fsm.In, fsm.Out, fsm.Both), Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 80}}}
-			l.limits = append(l.limits, limit{closed, restrict.Set{Name: fmt.Sprint("b", i), Cards: []restrict.Card{card}}})
+			l.limits = append(l.limits, limit{closed, restrict.Set{Name: fmt.Sprint("b", i), Matches: []restrict.NICMatch{nic}}})
 		}
 	}
 	return l
@@ -128,7 +128,7 @@ func TestFastPathFitsWithAnyNumberOfNetworks(t *testing.T) {
 	kernel := nft.NewTables(nft.Options{NetNS: testnet.NewNamespace(t).FD})
 	t.Cleanup(func() { _ = kernel.Close() })
 	driver := kernel.Open("traffic")
-	l := layout{counted: []restrict.Card{{Key: restrict.ByInterface, Element: "vnet1"}}}
+	l := layout{counted: []restrict.NICMatch{{Key: restrict.ByInterface, Element: "vnet1"}}}
 	for i := range 50 {
 		for _, format := range []string{"10.%d.0.0/16", "fd%02d::/16"} {
 			l.networks = append(l.networks, fsm.Network{Prefix: netip.MustParsePrefix(fmt.Sprintf(format, i))})
@@ -140,7 +140,7 @@ func TestFastPathFitsWithAnyNumberOfNetworks(t *testing.T) {
 }
 
 func TestFastPathHasNoNeedlessTests(t *testing.T) {
-	l := layout{counted: []restrict.Card{{Key: restrict.ByInterface, Element: "vnet1"}}}
+	l := layout{counted: []restrict.NICMatch{{Key: restrict.ByInterface, Element: "vnet1"}}}
 	for family, wantSkip := range map[table.Family]bool{table.Bridge: true, table.Inet: true, table.Netdev: false} {
 		for _, d := range restrict.Directions(fsm.Both) {
 			rules := l.fastPath(family, d, l.counted)
@@ -157,9 +157,9 @@ func TestFastPathHasNoNeedlessTests(t *testing.T) {
 }
 
 func TestOtherInterfacesAreSkippedByName(t *testing.T) {
-	named := func(names ...string) (nics []restrict.Card) {
+	named := func(names ...string) (nics []restrict.NICMatch) {
 		for _, name := range names {
-			nics = append(nics, restrict.Card{Key: restrict.ByInterface, Element: name})
+			nics = append(nics, restrict.NICMatch{Key: restrict.ByInterface, Element: name})
 		}
 		return nics
 	}
@@ -167,13 +167,13 @@ func TestOtherInterfacesAreSkippedByName(t *testing.T) {
 	for i := range maxPrefixes + 1 {
 		many = append(many, fmt.Sprintf("%03dvm", i))
 	}
-	shared := restrict.Card{Key: restrict.BySharedIPv4, Element: "venet0 . 10.7.0.2"}
-	atBoot := restrict.Card{Key: restrict.ByMAC, Element: "52:54:00:00:00:02"}
+	shared := restrict.NICMatch{Key: restrict.BySharedIPv4, Element: "venet0 . 10.7.0.2"}
+	atBoot := restrict.NICMatch{Key: restrict.ByMAC, Element: "52:54:00:00:00:02"}
 	kernel := nft.NewTables(nft.Options{NetNS: testnet.NewNamespace(t).FD})
 	t.Cleanup(func() { _ = kernel.Close() })
 	driver := kernel.Open("traffic")
 	for _, c := range []struct {
-		nics []restrict.Card
+		nics []restrict.NICMatch
 		want string
 	}{
 		{named("tap100i0", "veth300i0", "tap200i0"), `oifname != "tap*" oifname != "vet*" accept`},

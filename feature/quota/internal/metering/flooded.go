@@ -39,8 +39,8 @@ func switchedNICs(p *plan, vms []string) map[string]fsm.MAC {
 	for _, id := range vms {
 		g := p.Guests[id]
 		for _, n := range g.NICs {
-			switched := func(c restrict.Card) bool { return c.Element == n.Tap && c.Network != fsm.NetworkRouted }
-			if n.MAC != (fsm.MAC{}) && slices.ContainsFunc(g.Cards, switched) {
+			switched := func(c restrict.NICMatch) bool { return c.Element == n.Tap && c.Network != fsm.NetworkRouted }
+			if n.MAC != (fsm.MAC{}) && slices.ContainsFunc(g.Matches, switched) {
 				macs[n.Tap] = n.MAC
 			}
 		}

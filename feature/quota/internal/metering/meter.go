@@ -35,8 +35,8 @@ type Meter struct {
 
 	mu          sync.Mutex      // guards all that follows
 	ledger      *ledger.Ledger  // nil until it is read
-	following   bool            // the readings are those of the cards that the kernel counts now
-	unbooked    map[string]bool // the cards that the kernel has counted since following became false
+	following   bool            // the readings are those of the NICs that the kernel counts now
+	unbooked    map[string]bool // the NICs that the kernel has counted since following became false
 	uncounted   uncountedLinks
 	read, saved time.Time
 	damageSeen  time.Time // see ledger.Resume
@@ -82,48 +82,48 @@ func (m *Meter) WithLedger(use func(*ledger.Ledger)) error {
 	return nil
 }
 
-// countedCard is a card whose traffic is counted.
-type countedCard struct {
-	restrict.Card
+// countedNIC is a NIC whose traffic is counted.
+type countedNIC struct {
+	restrict.NICMatch
 	vm string
 }
 
-// around books what was counted so far, changes the tables, and begins readings for new cards. Without a current state or a confirmed
+// around books what was counted so far, changes the tables, and begins readings for new NICs. Without a current state or a confirmed
 // clock it books nothing, and the kernel counts on. Limits are written whatever happens to the ledger.
 func (m *Meter) around(ctx context.Context, p *plan, write func() error) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	vms, _ := counted(p)
-	cards := map[string]countedCard{} // by element
+	nics := map[string]countedNIC{} // by element
 	for _, vm := range vms {
-		for _, c := range p.CardsOf(vm) {
-			if _, taken := cards[c.Element]; !taken {
-				cards[c.Element] = countedCard{c, vm}
+		for _, c := range p.MatchesOf(vm) {
+			if _, taken := nics[c.Element]; !taken {
+				nics[c.Element] = countedNIC{c, vm}
 			}
 		}
 	}
 	var err error
 	if m.clockConfirmed() {
-		err = m.bookAround(ctx, p, cards, write)
+		err = m.bookAround(ctx, p, nics, write)
 	} else {
-		err = errors.Join(m.noteBacklog(ctx, p, cards), write())
+		err = errors.Join(m.noteBacklog(ctx, p, nics), write())
 	}
 	if m.following {
 		clear(m.unbooked)
 		return nil
 	}
-	for element := range cards {
+	for element := range nics {
 		m.unbooked[element] = true
 	}
 	return err
 }
 
 // bookAround is the part of around that needs a confirmed clock.
-func (m *Meter) bookAround(ctx context.Context, p *plan, cards map[string]countedCard, write func() error) error {
-	before, err := m.endReadings(ctx, p, cards)
+func (m *Meter) bookAround(ctx context.Context, p *plan, nics map[string]countedNIC, write func() error) error {
+	before, err := m.endReadings(ctx, p, nics)
 	err = errors.Join(err, write())
 	if err == nil && p.View != nil {
-		err = m.beginReadings(ctx, p, cards, before)
+		err = m.beginReadings(ctx, p, nics, before)
 	}
 	m.following = err == nil && p.View != nil
 	if before != nil { // endReadings has used the backlog
@@ -132,20 +132,20 @@ func (m *Meter) bookAround(ctx context.Context, p *plan, cards map[string]counte
 	return err
 }
 
-// allCounters loads the ledger, and returns the counters of its readings and of the cards that have none.
-func (m *Meter) allCounters(ctx context.Context, cards map[string]countedCard) (map[string]map[ledger.Class]uint64, error) {
+// allCounters loads the ledger, and returns the counters of its readings and of the NICs that have none.
+func (m *Meter) allCounters(ctx context.Context, nics map[string]countedNIC) (map[string]map[ledger.Class]uint64, error) {
 	if err := m.load(); err != nil {
 		return nil, err
 	}
-	all := m.newReadings(cards)
+	all := m.newReadings(nics)
 	maps.Copy(all, m.ledger.Open.Readings)
 	return m.countersOf(ctx, all)
 }
 
-// endReadings books the traffic so far if there is a view, and deletes the readings of cards that are no longer counted for their VMs.
-// It returns the counters, also those of cards without a reading.
-func (m *Meter) endReadings(ctx context.Context, p *plan, cards map[string]countedCard) (map[string]map[ledger.Class]uint64, error) {
-	present, err := m.allCounters(ctx, cards)
+// endReadings books the traffic so far if there is a view, and deletes the readings of NICs that are no longer counted for their VMs.
+// It returns the counters, also those of NICs without a reading.
+func (m *Meter) endReadings(ctx context.Context, p *plan, nics map[string]countedNIC) (map[string]map[ledger.Class]uint64, error) {
+	present, err := m.allCounters(ctx, nics)
 	if err != nil {
 		return nil, err
 	}
@@ -163,11 +163,11 @@ func (m *Meter) endReadings(ctx context.Context, p *plan, cards map[string]count
 	m.ledger.Changed = true
 	readings, now := m.ledger.Open.Readings, m.node.Now()
 	for element, r := range readings {
-		switch card, stays := cards[element]; {
+		switch nic, stays := nics[element]; {
 		case !complete(counters[element]), view == nil && (!stays || m.backlog.hasEnded(element)):
 			m.ledger.MarkGap(r.Row, r.At, now, "the counters were lost after "+r.At.UTC().Format(time.RFC3339)+", as in a restart of the node")
 			delete(readings, element)
-		case stays && card.vm != r.Row.VM && !m.following: // the traffic can't be split between the two VMs
+		case stays && nic.vm != r.Row.VM && !m.following: // the traffic can't be split between the two VMs
 			m.ledger.MarkGap(r.Row, r.At, now, "another VM got its interface while the agent did not run")
 			delete(readings, element)
 		}
@@ -177,15 +177,15 @@ func (m *Meter) endReadings(ctx context.Context, p *plan, cards map[string]count
 		for element, r := range readings {
 			if m.backlog.hasEnded(element) {
 				delete(readings, element)
-			} else if !keepsCounters(r, cards[element]) {
+			} else if !keepsCounters(r, nics[element]) {
 				delete(readings, element)
 				delete(m.unbooked, element) // its traffic so far has just been booked
 			}
 		}
 	}
 	for element, r := range before {
-		if next := cards[element].vm; readings[element] == nil && (next == "" || next == r.Row.VM) {
-			m.uncounted.restart(r.Card, now)
+		if next := nics[element].vm; readings[element] == nil && (next == "" || next == r.Row.VM) {
+			m.uncounted.restart(r.NICMatch, now)
 		}
 	}
 	if len(readings) != len(before) { // their counters are about to go
@@ -196,32 +196,32 @@ func (m *Meter) endReadings(ctx context.Context, p *plan, cards map[string]count
 
 // keepsCounters reports whether the counters of a reading go on for a NIC of the next plan, which is zero if the NIC has left. The name of
 // the network can't decide that alone, because an agent's first report of its VMs may name no networks.
-func keepsCounters(r *ledger.Reading, next countedCard) bool {
+func keepsCounters(r *ledger.Reading, next countedNIC) bool {
 	if next.vm == "" {
 		return false
 	}
 	return r.Network == "" || r.Network == cmp.Or(next.Network, fsm.NetworkBridge)
 }
 
-// newReadings returns empty readings for the cards that have none.
-func (m *Meter) newReadings(cards map[string]countedCard) map[string]*ledger.Reading {
+// newReadings returns empty readings for the NICs that have none.
+func (m *Meter) newReadings(nics map[string]countedNIC) map[string]*ledger.Reading {
 	added := map[string]*ledger.Reading{}
-	for element, c := range cards {
+	for element, c := range nics {
 		if m.ledger.Open.Readings[element] == nil {
-			added[element] = &ledger.Reading{Card: c.Card, At: m.node.Now(), Bytes: map[ledger.Class]uint64{}}
+			added[element] = &ledger.Reading{NICMatch: c.NICMatch, At: m.node.Now(), Bytes: map[ledger.Class]uint64{}}
 		}
 	}
 	return added
 }
 
-// beginReadings gives each card a reading, with the row in which its traffic is booked from now on. before has the counters from before the
-// tables were changed: that may be another VM's traffic, while all that was counted since is the card's own.
-func (m *Meter) beginReadings(ctx context.Context, p *plan, cards map[string]countedCard, before map[string]map[ledger.Class]uint64) error {
-	page, added := &m.ledger.Open, m.newReadings(cards)
+// beginReadings gives each NIC a reading, with the row in which its traffic is booked from now on. before has the counters from before the
+// tables were changed: that may be another VM's traffic, while all that was counted since is the NIC's own.
+func (m *Meter) beginReadings(ctx context.Context, p *plan, nics map[string]countedNIC, before map[string]map[ledger.Class]uint64) error {
+	page, added := &m.ledger.Open, m.newReadings(nics)
 	missed := map[string]uint64{} // read before the counters, so that later packets do not seem to be missed
-	for element, c := range cards {
+	for element, c := range nics {
 		if r := page.Readings[element]; page.Counting && (r == nil || r.Device != c.Device) { // a new device has only now got its chains
-			missed[element] = m.uncounted.bytes(c.Card)
+			missed[element] = m.uncounted.bytes(c.NICMatch)
 		}
 	}
 	counters, err := m.countersOf(ctx, added)
@@ -234,7 +234,7 @@ func (m *Meter) beginReadings(ctx context.Context, p *plan, cards map[string]cou
 	}
 	for element, r := range added {
 		r.Shaper = shapers[element]
-		if age, own := m.backlog.countedFor(p.View, cards[element]); own {
+		if age, own := m.backlog.countedFor(p.View, nics[element]); own {
 			r.At, r.Shaper = r.At.Add(-age), ledger.Shaper{} // the statistics of that time are not known
 			delete(before, element)
 			delete(m.unbooked, element)
@@ -248,18 +248,18 @@ func (m *Meter) beginReadings(ctx context.Context, p *plan, cards map[string]cou
 	_, counting := counted(p)
 	now, changed := m.node.Now(), page.Counting != counting
 	for element, r := range page.Readings {
-		key := state.RowOf(p.View, cards[element].vm, now)
-		changed = changed || r.Row != key || r.Device != cards[element].Device
-		r.Row, r.Card = key, cards[element].Card
+		key := state.RowOf(p.View, nics[element].vm, now)
+		changed = changed || r.Row != key || r.Device != nics[element].Device
+		r.Row, r.NICMatch = key, nics[element].NICMatch
 		switch isNew := added[element] != nil; {
 		case !page.Counting:
 			m.ledger.MarkGap(key, key.Start(), now, "counting began at "+now.UTC().Format(time.RFC3339))
 		case isNew && m.unbooked[element]:
-			m.ledger.MarkGap(key, m.uncounted.since(r.Card), now, "it ran while the node did not have the fleet's state")
+			m.ledger.MarkGap(key, m.uncounted.since(r.NICMatch), now, "it ran while the node did not have the fleet's state")
 		case isNew && r.Key != restrict.ByInterface: // the statistics of a shared interface say nothing about one VM
-			m.ledger.MarkGap(key, m.uncounted.since(r.Card), now, "it may have had traffic before its node began to count it")
+			m.ledger.MarkGap(key, m.uncounted.since(r.NICMatch), now, "it may have had traffic before its node began to count it")
 		case missed[element] > startupBytes:
-			m.ledger.MarkGap(key, m.uncounted.since(r.Card), now, "up to "+text.Size(missed[element], text.Decimal)+" passed before it was counted")
+			m.ledger.MarkGap(key, m.uncounted.since(r.NICMatch), now, "up to "+text.Size(missed[element], text.Decimal)+" passed before it was counted")
 		}
 	}
 	page.Counting = counting

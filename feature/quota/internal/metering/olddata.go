@@ -6,7 +6,7 @@ import (
 	"github.com/palisade/palisade/feature/quota/internal/ledger"
 )
 
-// complete reports whether the kernel has all counters of a card. The counter of unrequested packets may be missing: a node that has
+// complete reports whether the kernel has all counters of a NIC. The counter of unrequested packets may be missing: a node that has
 // skipped releases can still have tables without it in its kernel.
 func complete(counters map[ledger.Class]uint64) bool {
 	return !slices.ContainsFunc(ledger.Classes(), func(c ledger.Class) bool {

@@ -189,8 +189,8 @@ func TestTrafficCountsAsSoonAsTheCountersExist(t *testing.T) {
 	b := countingBed(t)
 	n := b.nodes["n1"]
 	p := *n.Tables.Plan()
-	card := restrict.Card{Key: restrict.ByInterface, Element: "vnet1", Network: fsm.NetworkBridge}
-	p.Guests, n.nics["web"] = map[string]restrict.Guest{"web": {Cards: []restrict.Card{card}}}, []fsm.NIC{bridged()}
+	nic := restrict.NICMatch{Key: restrict.ByInterface, Element: "vnet1", Network: fsm.NetworkBridge}
+	p.Guests, n.nics["web"] = map[string]restrict.Guest{"web": {Matches: []restrict.NICMatch{nic}}}, []fsm.NIC{bridged()}
 	tables := nft.NewTables(nft.Options{NetNS: b.Host.NS.FD})
 	t.Cleanup(func() { _ = tables.Close() })
 	kernel := tables.Open("trafficn1")

@@ -27,7 +27,7 @@ const allNICs = "vms"
 
 // layout is what the tables of a node are made of.
 type layout struct {
-	counted  []restrict.Card
+	counted  []restrict.NICMatch
 	macs     map[string]fsm.MAC // see switchedNICs
 	limits   []limit
 	networks []fsm.Network
@@ -35,7 +35,7 @@ type layout struct {
 	skipRouting bool
 }
 
-// limit is a block that slows public traffic or closes ports for it. The set has the block's id as its name, and the cards of
+// limit is a block that slows public traffic or closes ports for it. The set has the block's id as its name, and the NICs of
 // its VMs on this node; but see aheadName.
 type limit struct {
 	ruleTerms
@@ -46,16 +46,16 @@ func render(p *plan) restrict.Rules {
 	l := layout{networks: p.Measures[0].Terms.Networks}
 	if !p.Booting { // nobody is billed by an address that another VM could forge
 		vms, _ := counted(p)
-		l.counted, l.macs = p.CardsOf(vms...), switchedNICs(p, vms)
+		l.counted, l.macs = p.MatchesOf(vms...), switchedNICs(p, vms)
 	}
 	limits := map[string]limit{}
 	for _, m := range p.Measures {
-		name, cards := m.Block, p.CardsOrMACs(m.VM)
-		if len(cards) == 0 {
-			name, cards = aheadName(&m), m.Ahead
+		name, nics := m.Block, p.MatchesOrMACs(m.VM)
+		if len(nics) == 0 {
+			name, nics = aheadName(&m), m.Ahead
 		}
-		if len(cards) > 0 {
-			limits[name] = limit{m.Terms, restrict.Set{Name: name, Cards: append(limits[name].Cards, cards...)}}
+		if len(nics) > 0 {
+			limits[name] = limit{m.Terms, restrict.Set{Name: name, Matches: append(limits[name].Matches, nics...)}}
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(limits)) {
@@ -65,19 +65,19 @@ func render(p *plan) restrict.Rules {
 	return restrict.Rules{Tables: l.tables()}
 }
 
-// aheadName names the set for the VMs on other nodes whose blocks have the same effect. Each card has its own meter anyway, and so a
+// aheadName names the set for the VMs on other nodes whose blocks have the same effect. Each NIC has its own meter anyway, and so a
 // thousand exceeded quotas need no more rules than one.
 func aheadName(m *measure) string {
 	return fmt.Sprintf("ahead_%x", sha256.Sum256([]byte(m.Effect)))[:22]
 }
 
 // allOnBridges reports whether each NIC is a port of a Linux bridge now, whatever its hypervisor says.
-func allOnBridges(nics []restrict.Card, links []restrict.Link) bool {
+func allOnBridges(nics []restrict.NICMatch, links []restrict.Link) bool {
 	ports := map[string]bool{}
 	for _, l := range links {
 		ports[l.Name] = l.MasterKind == "bridge"
 	}
-	return !slices.ContainsFunc(nics, func(c restrict.Card) bool { return !ports[c.Interface()] })
+	return !slices.ContainsFunc(nics, func(c restrict.NICMatch) bool { return !ports[c.Interface()] })
 }
 
 // ipOf has the nftables keywords of one address family.
@@ -104,15 +104,15 @@ func (ip ipOf) wasAsked() string { return fmt.Sprintf("oifname . %[1]s saddr @as
 const establishedTCP = "tcp flags & (syn|rst) == 0"
 
 func (p *layout) set(c ledger.Class) restrict.Set {
-	return restrict.Set{Name: string(c), Counter: true, Cards: p.counted}
+	return restrict.Set{Name: string(c), Counter: true, Matches: p.counted}
 }
 
 func (p *layout) tables() []table.Table {
-	all := restrict.Set{Name: allNICs, Cards: slices.Clone(p.counted)}
+	all := restrict.Set{Name: allNICs, Matches: slices.Clone(p.counted)}
 	for _, l := range p.limits {
-		all.Cards = append(all.Cards, l.Cards...)
+		all.Matches = append(all.Matches, l.Matches...)
 	}
-	if len(all.Cards) == 0 {
+	if len(all.Matches) == 0 {
 		return nil
 	}
 	routed := p.table(table.Inet, all)
@@ -120,10 +120,10 @@ func (p *layout) tables() []table.Table {
 		routed.Chains = slices.DeleteFunc(routed.Chains, func(c table.Chain) bool { return c.Hook != "" })
 	}
 	tables := []table.Table{p.table(table.Bridge, all), routed}
-	return append(tables, restrict.OnDevices(p.table(table.Netdev, all), all.Cards)...)
+	return append(tables, restrict.OnDevices(p.table(table.Netdev, all), all.Matches)...)
 }
 
-// table returns the table of a family. all has the cards that are counted or limited.
+// table returns the table of a family. all has the NICs that are counted or limited.
 func (p *layout) table(family table.Family, all restrict.Set) table.Table {
 	t := table.Table{Family: family}
 	for _, c := range ledger.Classes() {
@@ -136,7 +136,7 @@ func (p *layout) table(family table.Family, all restrict.Set) table.Table {
 	}
 	t.Sets = append(t.Sets, all.Declare()...)
 	for _, d := range []fsm.Direction{fsm.Out, fsm.In} {
-		hook, first := restrict.Hook(d), append(p.fastPath(family, d, all.Cards), all.Rules(d, restrict.GotoPublic(d))...)
+		hook, first := restrict.Hook(d), append(p.fastPath(family, d, all.Matches), all.Rules(d, restrict.GotoPublic(d))...)
 		t.Chains = append(t.Chains, table.Chain{Name: hook, Hook: hook, Priority: priority, Rules: first})
 		counting := p.countRules(d)
 		if family != table.Inet {
@@ -167,7 +167,7 @@ func (p *layout) limited(d fsm.Direction) restrict.Set {
 	set := restrict.Set{Name: "slowed_" + string(d)}
 	for _, l := range p.limits {
 		if slices.Contains(restrict.Directions(l.Direction), d) {
-			set.Cards = append(set.Cards, l.Cards...)
+			set.Matches = append(set.Matches, l.Matches...)
 		}
 	}
 	return set
@@ -192,7 +192,7 @@ func (p *layout) limitRules(t *table.Table, d fsm.Direction) []string {
 		rules, meters := l.Limit(l.Name, l.Rate, d)
 		t.Sets, chain.Rules = append(t.Sets, meters...), append(chain.Rules, rules...)
 	}
-	if len(slowed.Cards) == 0 {
+	if len(slowed.Matches) == 0 {
 		return nil
 	}
 	chain.Rules = slices.Concat(spared, closed, chain.Rules)

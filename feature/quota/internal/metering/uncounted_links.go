@@ -75,15 +75,15 @@ func (u *uncountedLinks) follow(all []restrict.Link) {
 	u.byName = byName
 }
 
-// restart notes that a card's traffic so far is booked or inside a gap.
-func (u *uncountedLinks) restart(c restrict.Card, now time.Time) {
+// restart notes that a NIC's traffic so far is booked or inside a gap.
+func (u *uncountedLinks) restart(c restrict.NICMatch, now time.Time) {
 	if old, found := u.byName[c.Element]; found {
 		u.byName[c.Element] = linkBaseline{index: old.index, at: now, bytes: u.bytesOf(old.index)}
 	}
 }
 
-// bytes returns how much has passed a card's own interface since its baseline.
-func (u *uncountedLinks) bytes(c restrict.Card) uint64 {
+// bytes returns how much has passed a NIC's own interface since its baseline.
+func (u *uncountedLinks) bytes(c restrict.NICMatch) uint64 {
 	baseline, found := u.byName[c.Element]
 	if !found {
 		return 0
@@ -91,7 +91,7 @@ func (u *uncountedLinks) bytes(c restrict.Card) uint64 {
 	return max(u.bytesOf(baseline.index), baseline.bytes) - baseline.bytes
 }
 
-// since returns the earliest time at which a card can have had traffic that was not counted.
-func (u *uncountedLinks) since(c restrict.Card) time.Time {
+// since returns the earliest time at which a NIC can have had traffic that was not counted.
+func (u *uncountedLinks) since(c restrict.NICMatch) time.Time {
 	return cmp.Or(u.byName[c.Element].at, u.ticks[0])
 }

@@ -10,13 +10,13 @@ import (
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
-// TestLimitOnCard: a limit by address applies to packets from a network card, which has no link kind. Only the virtual machine of
-// TestSlowDebiansKernel has such cards; elsewhere the test uses veths.
-func TestLimitOnCard(t *testing.T) {
+// TestLimitOnNIC: a limit by address applies to packets from a NIC, which has no link kind. Only the virtual machine of
+// TestSlowDebiansKernel has such NICs; elsewhere the test uses veths.
+func TestLimitOnNIC(t *testing.T) {
 	node, outside := newNetNS(t), newNetNS(t)
 	if nstest.InDebian() {
-		for card, n := range map[string]netNS{"eth0": node, "eth1": outside} {
-			if out, err := exec.CommandContext(t.Context(), "ip", "link", "set", card, "netns", n.Path()).CombinedOutput(); err != nil {
+		for nic, n := range map[string]netNS{"eth0": node, "eth1": outside} {
+			if out, err := exec.CommandContext(t.Context(), "ip", "link", "set", nic, "netns", n.Path()).CombinedOutput(); err != nil {
 				t.Fatalf("%v\n%s", err, out)
 			}
 		}

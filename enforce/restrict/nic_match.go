@@ -21,21 +21,21 @@ type Guest struct {
 	Here    bool         `json:"here,omitempty"` // it runs on this node, or is arriving
 	NICs    []fsm.NIC    `json:"nics,omitempty"`
 	Devices []fsm.Device `json:"devices,omitempty"`
-	Cards   []Card       `json:"cards,omitempty"`
-	AtBoot  []Card       `json:"at_boot,omitempty"` // the same cards without names of interfaces, except fixed taps
+	Matches []NICMatch   `json:"cards,omitempty"`
+	AtBoot  []NICMatch   `json:"at_boot,omitempty"` // the same matches without names of interfaces, except fixed taps
 	Unseen  string       `json:"unseen,omitempty"`  // why rules miss some of its packets
 }
 
-// Card says how rules recognize the packets of a VM's network card.
-type Card struct {
+// NICMatch says how rules recognize the packets of a VM's NIC.
+type NICMatch struct {
 	Key     Key
 	Element string // the value of the key, as an element of a set
 	Network string `json:",omitempty"` // see fsm.NIC
 	Device  int    `json:",omitempty"` // index of the interface, if it exists and needs chains of its own
 }
 
-// Family returns the family of the tables that see the card's packets.
-func (c Card) Family() table.Family {
+// Family returns the family of the tables that see the NIC's packets.
+func (c NICMatch) Family() table.Family {
 	switch c.Network {
 	case fsm.NetworkRouted:
 		return table.Inet
@@ -46,8 +46,8 @@ func (c Card) Family() table.Family {
 	}
 }
 
-// CountsHeader reports whether counters include the Ethernet header of the card's packets in a direction, as they do on a device's egress.
-func (c Card) CountsHeader(d fsm.Direction) bool {
+// CountsHeader reports whether counters include the Ethernet header of the NIC's packets in a direction, as they do on a device's egress.
+func (c NICMatch) CountsHeader(d fsm.Direction) bool {
 	return c.Network == fsm.NetworkMacvtap && d == fsm.Out || c.Network == fsm.NetworkOpenVSwitch && d == fsm.In
 }
 
@@ -63,7 +63,7 @@ func Unseen(nics ...fsm.NIC) string {
 
 // Seen reports whether rules see any packet of a VM with these interfaces.
 func Seen(nics []fsm.NIC) bool {
-	return slices.ContainsFunc(nics, func(n fsm.NIC) bool { return unseen(n) == "" && len((&host{}).cardsOf(n)) > 0 })
+	return slices.ContainsFunc(nics, func(n fsm.NIC) bool { return unseen(n) == "" && len((&host{}).matchesOf(n)) > 0 })
 }
 
 func unseen(n fsm.NIC) string {
@@ -98,7 +98,7 @@ func tapOwners(guests iter.Seq2[string, []fsm.NIC]) map[string]string {
 	return owners
 }
 
-// host has what decides how rules see the cards of a node.
+// host has what decides how rules see the NICs of a node.
 type host struct {
 	*State
 	shared map[string]bool
@@ -134,7 +134,7 @@ func (h *host) guest(vm *fsm.VM) (g Guest) {
 		if g.Here && !n.Hinted() {
 			n.Network = h.networkOf(n)
 		}
-		g.AtBoot = append(g.AtBoot, h.cardsAtBoot(vm, n)...)
+		g.AtBoot = append(g.AtBoot, h.matchesAtBoot(vm, n)...)
 		if !g.Here || n.Hinted() {
 			continue
 		}
@@ -142,18 +142,18 @@ func (h *host) guest(vm *fsm.VM) (g Guest) {
 			g.Unseen = why
 			continue
 		}
-		cards := h.cardsOf(n)
-		g.Cards = append(g.Cards, cards...)
-		// Until the hypervisor names a tap, the agent may list the same card a second time, with the tap that it has found itself.
+		matches := h.matchesOf(n)
+		g.Matches = append(g.Matches, matches...)
+		// Until the hypervisor names a tap, the agent may list the same NIC a second time, with the tap that it has found itself.
 		listedAgain := slices.ContainsFunc(g.NICs, func(o fsm.NIC) bool { return o.MAC == n.MAC && n.Tap == "" && o.Tap != "" })
-		if len(cards) == 0 && runs && !listedAgain && !onVenet(n) { // on venet, a container without addresses has no packets
+		if len(matches) == 0 && runs && !listedAgain && !onVenet(n) { // on venet, a container without addresses has no packets
 			g.Unseen = fmt.Sprintf("the node's interface for %v is not known, or other VMs have it, too", n.MAC)
 		}
 	}
 	return g
 }
 
-// networkOf returns the kind of network of a card. The kernel knows of a device earlier than the hypervisor's report does.
+// networkOf returns the kind of network of a NIC. The kernel knows of a device earlier than the hypervisor's report does.
 func (h *host) networkOf(n fsm.NIC) string {
 	switch l := h.links[n.Tap]; {
 	case l.Kind == "macvtap":
@@ -168,8 +168,8 @@ func (h *host) networkOf(n fsm.NIC) string {
 
 func onVenet(n fsm.NIC) bool { return n.Tap == Venet || n.Tap == "" && n.MAC == fsm.MAC{} }
 
-// cardsOf returns a card by its interface. If others share that, it returns one for each address on the interface.
-func (h *host) cardsOf(n fsm.NIC) (cards []Card) {
+// matchesOf matches a NIC by its interface. If others share that, it returns a match for each address on the interface.
+func (h *host) matchesOf(n fsm.NIC) (matches []NICMatch) {
 	if n.Hinted() {
 		return nil
 	}
@@ -179,41 +179,41 @@ func (h *host) cardsOf(n fsm.NIC) (cards []Card) {
 	if n.Tap == "" || len(n.Tap) > maxNameBytes {
 		return nil
 	}
-	card := Card{Key: ByInterface, Element: n.Tap, Network: n.Network}
+	match := NICMatch{Key: ByInterface, Element: n.Tap, Network: n.Network}
 	if n.OnDevice() {
-		card.Device = h.links[n.Tap].Index
+		match.Device = h.links[n.Tap].Index
 	}
 	if n.Tap != Venet && !h.shared[n.Tap] {
-		return []Card{card}
+		return []NICMatch{match}
 	}
 	for _, a := range n.Addresses {
-		card.Key, card.Element = byFamily(a, BySharedIPv4, BySharedIPv6), n.Tap+" . "+a.String()
-		cards = append(cards, card)
+		match.Key, match.Element = byFamily(a, BySharedIPv4, BySharedIPv6), n.Tap+" . "+a.String()
+		matches = append(matches, match)
 	}
-	return cards
+	return matches
 }
 
-// cardsAtBoot returns a card by its fixed tap, or by the addresses that no other VM has. Rules can't see the MAC address to which a packet
-// is routed, so a routed card is also recognized by its VM's IP addresses.
-func (h *host) cardsAtBoot(vm *fsm.VM, n fsm.NIC) (cards []Card) {
+// matchesAtBoot matches a NIC by its fixed tap, or by the addresses that no other VM has. Rules can't see the MAC address to which a packet
+// is routed, so a routed NIC is also recognized by its VM's IP addresses.
+func (h *host) matchesAtBoot(vm *fsm.VM, n fsm.NIC) (matches []NICMatch) {
 	if n.Hinted() || unseen(n) != "" || n.OnDevice() { // no chain can be attached to a device before it exists
 		return nil
 	}
 	if owner, inUse := h.owners[n.Tap]; fsm.FixedTap(n.Tap) && !h.shared[n.Tap] && (!inUse || owner == vm.ID) {
-		return []Card{{Key: ByInterface, Element: n.Tap, Network: n.Network}}
+		return []NICMatch{{Key: ByInterface, Element: n.Tap, Network: n.Network}}
 	}
 	if h.View.ExclusiveMAC(vm.ID, n) && (n.Tap == "" || !h.shared[n.Tap]) {
-		cards = append(cards, Card{Key: ByMAC, Element: n.MAC.String(), Network: n.Network})
+		matches = append(matches, NICMatch{Key: ByMAC, Element: n.MAC.String(), Network: n.Network})
 	}
 	if n.Network != fsm.NetworkRouted && !onVenet(n) {
-		return cards
+		return matches
 	}
 	for _, p := range vm.OwnAddresses() {
 		if p.IsSingleIP() && h.View.Exclusive(vm, p) {
-			cards = append(cards, Card{Key: byFamily(p.Addr(), ByIPv4, ByIPv6), Element: p.Addr().String(), Network: fsm.NetworkRouted})
+			matches = append(matches, NICMatch{Key: byFamily(p.Addr(), ByIPv4, ByIPv6), Element: p.Addr().String(), Network: fsm.NetworkRouted})
 		}
 	}
-	return cards
+	return matches
 }
 
 func byFamily(a netip.Addr, v4, v6 Key) Key {
