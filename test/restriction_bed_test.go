@@ -16,14 +16,14 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 	"github.com/palisade/palisade/internal/testutil/wait"
-	"github.com/palisade/palisade/test/cards"
+	"github.com/palisade/palisade/test/nics"
 )
 
-// restrictionBed is a fleet in which one node has a victim and a bystander for every kind of restriction on every kind of card.
+// restrictionBed is a fleet in which one node has a victim and a bystander for every kind of restriction on every kind of NIC.
 type restrictionBed struct {
 	*lab
-	pairs cards.Pairs
-	hosts map[string]*cards.Node
+	pairs nics.Pairs
+	hosts map[string]*nics.Node
 	node  string // on which the guests run
 }
 
@@ -33,9 +33,9 @@ func newRestrictionBed(t *testing.T, o fleet.Options) *restrictionBed {
 	o.GuestsPerNode = -1
 	// These guests leave their node before the next one is asked, so nobody could say in which segment they were.
 	o.Config = "[move]\nmode = \"off\"\n"
-	b := &restrictionBed{lab: newLab(t, o), pairs: cards.NewPairs(t, networks...), hosts: map[string]*cards.Node{}, node: "node-1"}
+	b := &restrictionBed{lab: newLab(t, o), pairs: nics.NewPairs(t, networks...), hosts: map[string]*nics.Node{}, node: "node-1"}
 	for _, n := range b.Nodes() {
-		b.hosts[n.Name] = cards.NewNode(t, testnet.OpenNamespace(t, n.Netns), networks...)
+		b.hosts[n.Name] = nics.NewNode(t, testnet.OpenNamespace(t, n.Netns), networks...)
 	}
 	b.plugGuests(t, "running")
 	b.awaitRunning(t)
@@ -83,8 +83,8 @@ func keepsMeasuring(t *testing.T, when string, measure func() error, fault func(
 }
 
 // restrictedWhere returns a measurement in which some pairs must be restricted, and the others unharmed.
-func (b *restrictionBed) restrictedWhere(test func(cards.Pair) bool) func() error {
-	others := b.pairs.Where(func(p cards.Pair) bool { return !test(p) })
+func (b *restrictionBed) restrictedWhere(test func(nics.Pair) bool) func() error {
+	others := b.pairs.Where(func(p nics.Pair) bool { return !test(p) })
 	return func() error { return errors.Join(b.pairs.Where(test).Restricted(), others.Unharmed()) }
 }
 
@@ -157,11 +157,11 @@ func (b *restrictionBed) startAgent(t *testing.T) {
 }
 
 // blocksOf returns the active blocks that restrict the victim of a pair.
-func (b *restrictionBed) blocksOf(t *testing.T, p cards.Pair) []client.Block {
+func (b *restrictionBed) blocksOf(t *testing.T, p nics.Pair) []client.Block {
 	t.Helper()
 	var page struct{ Items []client.Block }
 	b.api(t, http.MethodGet, "/v1/blocks?state=active", nil, &page)
 	return slices.DeleteFunc(page.Items, func(block client.Block) bool {
-		return block.Target.Receiver() != client.Target{VM: p.Victim.ID} && (!block.Target.AllVMs || p.Name != cards.ClosedPort)
+		return block.Target.Receiver() != client.Target{VM: p.Victim.ID} && (!block.Target.AllVMs || p.Name != nics.ClosedPort)
 	})
 }

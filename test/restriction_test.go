@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/testutil/testenv"
-	"github.com/palisade/palisade/test/cards"
+	"github.com/palisade/palisade/test/nics"
 )
 
 // promise is a fault, and what must hold in spite of it.
@@ -111,7 +111,7 @@ func (b *restrictionBed) survivesBoot(t *testing.T) {
 	}
 	b.plugGuests(t, "running")
 	// Rules on devices need the names of interfaces, which only the agent knows.
-	atBoot := b.restrictedWhere(func(p cards.Pair) bool { return p.Network != fsm.NetworkMacvtap })
+	atBoot := b.restrictedWhere(func(p nics.Pair) bool { return p.Network != fsm.NetworkMacvtap })
 	measures(t, "after palisade boot", atBoot)
 	if err := b.LaunchAgent(t.Context(), b.node); err != nil {
 		t.Fatal(err)
@@ -131,7 +131,7 @@ func (b *restrictionBed) survivesMigration(t *testing.T) {
 	b.node = "node-2"
 	b.plugGuests(t, "incoming")
 	b.awaitGuests(t, "is armed", func(vm client.VM) bool { return vm.Migration != nil && vm.Migration.Phase == "armed" })
-	armed := b.restrictedWhere(func(p cards.Pair) bool { return p.Name != cards.Gate }) // a gate first learns the VM's connections
+	armed := b.restrictedWhere(func(p nics.Pair) bool { return p.Name != nics.Gate }) // a gate first learns the VM's connections
 	measures(t, "at the armed destination", armed)
 	keepsMeasuring(t, "while the VMs arrive", armed, func() {
 		b.announceGuests(t, "running")

@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/test/cards"
+	"github.com/palisade/palisade/test/nics"
 )
 
 func TestEveryRestrictionIsInTheTestOfPromises(t *testing.T) {
@@ -13,13 +13,13 @@ func TestEveryRestrictionIsInTheTestOfPromises(t *testing.T) {
 		for _, r := range f.New(feature.Node{}).Restrictions {
 			name := r.Names().Table
 			if name == "app_links" {
-				continue // links need a bridged or routed card; TestSlowACustomerRunsAShopWithHisOwnDatabase counts their packets
+				continue // links need a bridged or routed NIC; TestSlowACustomerRunsAShopWithHisOwnDatabase counts their packets
 			}
 			if name == "attackers" {
 				continue // only old data has it; TestEveryRestrictionSurvivesAnUpgradeAndBack counts its packets
 			}
-			if !slices.ContainsFunc(cards.Kinds(), func(k cards.Kind) bool { return k.Name == name }) {
-				t.Errorf("add the restriction %q of the feature %s to Kinds in test/cards", name, f.Name)
+			if !slices.ContainsFunc(nics.Kinds(), func(k nics.Kind) bool { return k.Name == name }) {
+				t.Errorf("add the restriction %q of the feature %s to Kinds in test/nics", name, f.Name)
 			}
 		}
 	}

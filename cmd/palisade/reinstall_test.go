@@ -17,7 +17,7 @@ func TestEverySettingOfAVMFollowsIt(t *testing.T) {
 		"add-guard":      "feature/successor transfers the protection",
 		"preview-policy": "stores nothing",
 		"move-vm":        "starts one migration, which is no setting",
-		"set-vm-home":    "a home belongs to a network card, and a reinstalled VM may be in another segment",
+		"set-vm-home":    "a home belongs to a NIC, and a reinstalled VM may be in another segment",
 	}
 	for route, kind := range map[string]string{
 		"put-policy": "policy", "put-ceilings": "ceilings", "add-exception": "exception", "allow-mac": "allowed_macs",

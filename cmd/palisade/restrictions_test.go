@@ -18,7 +18,7 @@ import (
 	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
-// restrictEverything returns a state with a VM on each kind of card, and every kind of restriction on each VM.
+// restrictEverything returns a state with a VM on each kind of NIC, and every kind of restriction on each VM.
 func restrictEverything(t *testing.T) (*fsm.View, map[string][]fsm.NIC) {
 	t.Helper()
 	f := apitest.New(t)
@@ -35,11 +35,11 @@ func restrictEverything(t *testing.T) (*fsm.View, map[string][]fsm.NIC) {
 		"venet":    {{}},
 		"unknown":  {{MAC: fsm.MAC{2, 4}, Tap: "vnet4", Network: fsm.NetworkBridge}},
 	}
-	for id, cards := range nics {
-		if n := cards[0].MAC[1]; id != "unknown" {
-			cards[0].Addresses = []netip.Addr{netip.AddrFrom4([4]byte{203, 0, 113, n}), netip.AddrFrom16([16]byte{0x20, 1, 0xd, 0xb8, 15: n})}
+	for id, interfaces := range nics {
+		if n := interfaces[0].MAC[1]; id != "unknown" {
+			interfaces[0].Addresses = []netip.Addr{netip.AddrFrom4([4]byte{203, 0, 113, n}), netip.AddrFrom16([16]byte{0x20, 1, 0xd, 0xb8, 15: n})}
 		}
-		f.Apply(fsm.ObserveVM{ID: id, NICs: cards, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
+		f.Apply(fsm.ObserveVM{ID: id, NICs: interfaces, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
 		f.Apply(fsm.DeclareVM{ID: id, Owner: "ann"})
 		f.Apply(fsm.PutObject{Kind: "app", ID: id, Data: `{"account":"ann","network":"10.64.1.0/24","links":[{"vm":"` + id + `","ports":[80]}]}`})
 		f.Apply(fsm.AddBlock{Target: fsm.Target{VM: id}, Terms: fsm.Terms{Kind: fsm.Gate}})

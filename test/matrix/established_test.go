@@ -55,7 +55,7 @@ func (b *bed) animate() {
 		if !p.device {
 			continue
 		}
-		// The host outside leaves checksums to its network card, and nothing would complete them here.
+		// The host outside leaves checksums to its NIC, and nothing would complete them here.
 		p.others[outside].ns.ip("addr flush dev " + p.others[outside].dev)
 		ends := []*end{p.blocked, p.free, p.others[near], p.others[far], p.others[outside]}
 		for _, e := range ends {

@@ -28,12 +28,12 @@ import (
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 	"github.com/palisade/palisade/internal/testutil/wait"
-	"github.com/palisade/palisade/test/cards"
+	"github.com/palisade/palisade/test/nics"
 )
 
 func TestRestrictionsOnMacvtap(t *testing.T) { restrictDevices(t, fsm.NetworkMacvtap) }
 
-// restrictDevices tests the restrictions of features on cards that need chains of their own.
+// restrictDevices tests the restrictions of features on NICs that need chains of their own.
 func restrictDevices(t *testing.T, networks ...string) {
 	check := func(when string, err error) {
 		t.Helper()
@@ -41,18 +41,18 @@ func restrictDevices(t *testing.T, networks ...string) {
 			t.Errorf("%s:\n%v", when, err)
 		}
 	}
-	pairs := cards.NewPairs(t, networks...).Where(func(p cards.Pair) bool { return p.Name != cards.Block })
+	pairs := nics.NewPairs(t, networks...).Where(func(p nics.Pair) bool { return p.Name != nics.Block })
 	n := newRestrictingNode(t, pairs.Guests())
-	host := cards.NewNode(t, n.ns, networks...)
+	host := nics.NewNode(t, n.ns, networks...)
 	host.Plug(n.guests...)
 	wait.Succeeds(t, "all packets pass", pairs.Free)
 
 	n.fleet.Apply(fsm.PutObject{Kind: fsm.ObjectQuota, ID: "vm:other", Data: "{}"}) // any quota makes nodes count
 	n.sync()
-	for _, p := range pairs.Where(func(p cards.Pair) bool { return p.Name == cards.PublicLimit || p.Name == cards.Attackers }) { // UDP, TCP
+	for _, p := range pairs.Where(func(p nics.Pair) bool { return p.Name == nics.PublicLimit || p.Name == nics.Attackers }) { // UDP, TCP
 		g := p.Victim
 		g.SentBytes, g.ReceivedBytes = 0, 0
-		check("while traffic is counted", cards.Pairs{p}.Free())
+		check("while traffic is counted", nics.Pairs{p}.Free())
 		if in, out := n.counted(g.ID); in != g.ReceivedBytes || out != g.SentBytes {
 			t.Errorf("%s has received %d bytes and sent %d; its node has counted %d and %d", g.ID, g.ReceivedBytes, g.SentBytes, in, out)
 		}
@@ -81,14 +81,14 @@ type restrictingNode struct {
 	t            *testing.T
 	ns           testnet.Namespace
 	fleet        *apitest.Fleet
-	guests       []*cards.Guest
+	guests       []*nics.Guest
 	links        *links.Monitor
 	now          time.Time
 	restrictions []restrict.Any
 	answers      map[string]fsm.Answerer
 }
 
-func newRestrictingNode(t *testing.T, guests []*cards.Guest) *restrictingNode {
+func newRestrictingNode(t *testing.T, guests []*nics.Guest) *restrictingNode {
 	n := &restrictingNode{
 		t: t, ns: testnet.NewNamespace(t), fleet: apitest.New(t), guests: guests, links: links.New(slog.New(slog.DiscardHandler)),
 		now: time.Now(), answers: map[string]fsm.Answerer{},
@@ -111,17 +111,17 @@ func newRestrictingNode(t *testing.T, guests []*cards.Guest) *restrictingNode {
 	return n
 }
 
-func (n *restrictingNode) impose(pairs cards.Pairs) {
-	ports := []fsm.PortRange{{Protocol: unix.IPPROTO_UDP, First: cards.Port, Last: cards.Port}}
+func (n *restrictingNode) impose(pairs nics.Pairs) {
+	ports := []fsm.PortRange{{Protocol: unix.IPPROTO_UDP, First: nics.Port, Last: nics.Port}}
 	closed := n.fleet.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{Kind: fsm.Ports, Ports: ports}}).Block.ID
 	for _, p := range pairs {
-		vm, rate, remote := p.Victim.ID, fsm.Rate{Packets: cards.Rate}, cards.RemoteAddresses()
+		vm, rate, remote := p.Victim.ID, fsm.Rate{Packets: nics.Rate}, nics.RemoteAddresses()
 		op, known := map[string]fsm.Op{
-			cards.ClosedPort:   fsmtest.PutObject(fsm.ObjectException, vm, fsm.Exception{Block: closed, VM: p.Bystander.ID}, 0),
-			cards.PublicLimit:  fsm.AddBlock{Target: fsm.Target{VM: vm}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: rate, PublicOnly: true}},
-			cards.Gate:         fsm.AddBlock{Target: fsm.Target{VM: vm}, Terms: fsm.Terms{Kind: fsm.Gate, Rate: rate}},
-			cards.AntiSpoofing: fsm.DeclareVM{ID: vm, SourceGuard: fsm.SourceOn},
-			cards.Attackers: fsm.AddBlock{Target: fsm.Target{ToVM: vm}, Terms: fsm.Terms{From: &fsm.Senders{Prefixes: []netip.Prefix{
+			nics.ClosedPort:   fsmtest.PutObject(fsm.ObjectException, vm, fsm.Exception{Block: closed, VM: p.Bystander.ID}, 0),
+			nics.PublicLimit:  fsm.AddBlock{Target: fsm.Target{VM: vm}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: rate, PublicOnly: true}},
+			nics.Gate:         fsm.AddBlock{Target: fsm.Target{VM: vm}, Terms: fsm.Terms{Kind: fsm.Gate, Rate: rate}},
+			nics.AntiSpoofing: fsm.DeclareVM{ID: vm, SourceGuard: fsm.SourceOn},
+			nics.Attackers: fsm.AddBlock{Target: fsm.Target{ToVM: vm}, Terms: fsm.Terms{From: &fsm.Senders{Prefixes: []netip.Prefix{
 				netip.PrefixFrom(remote[0], 32), netip.PrefixFrom(remote[1], 128),
 			}}}},
 		}[p.Name]

@@ -1,4 +1,4 @@
-package cards
+package nics
 
 import (
 	"encoding/binary"

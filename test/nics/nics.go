@@ -1,6 +1,6 @@
-// Package cards measures what restrictions let through. It has a victim and a bystander for every kind of restriction on every kind of
-// network card. Guests are open taps, whose frames it reads and writes as QEMU does, so they need neither a process nor a namespace.
-package cards
+// Package NICs measures what restrictions let through. It has a victim and a bystander for every kind of restriction on every kind of
+// NIC. Guests are open taps, whose frames it reads and writes as QEMU does, so they need neither a process nor a namespace.
+package nics
 
 import (
 	"fmt"
@@ -17,7 +17,7 @@ import (
 	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
-// Guest is a VM with one card.
+// Guest is a VM with one NIC.
 type Guest struct {
 	fsm.NIC
 	ID                       string

@@ -1,4 +1,4 @@
-package cards
+package nics
 
 // The names of the kinds. Except for Block, they are those of their tables; see restrict.Names.
 const (

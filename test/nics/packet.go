@@ -1,4 +1,4 @@
-package cards
+package nics
 
 import (
 	"bytes"
@@ -80,7 +80,7 @@ func (g *Guest) write(frame []byte) error {
 	return err
 }
 
-// drain reads the frames that wait at a card, and counts them for their bursts.
+// drain reads the frames that wait at a NIC, and counts them for their bursts.
 func (g *Guest) drain(bursts []*burst) {
 	var buffer [2048]byte
 	for {
