@@ -44,13 +44,13 @@ func (m *mover) Arriving(ctx context.Context, g feature.Guest) error {
 	return err
 }
 
-// outcome is what arrive has decided about the cards of a guest.
+// outcome is what arrive has decided about the NICs of a guest.
 type outcome struct {
 	at       time.Time
 	waits    bool      // nothing is decided until the guest's ports are in their bridges, and its old node is known
-	cards    []fsm.MAC // those with a home segment
-	unlinked bool      // a card that had a link or a kept home has no link here
-	ended    []fsm.MAC // cards whose home ends
+	nics     []fsm.MAC // those with a home segment
+	unlinked bool      // a NIC that had a link or a kept home has no link here
+	ended    []fsm.MAC // NICs whose home ends
 	offers   []state.Offer
 	recorded bool // the outcome is in the replicated state
 }
@@ -70,7 +70,7 @@ func (m *mover) arrive(ctx context.Context, g feature.Guest) error {
 	homes, unknown := m.homes(ctx, g)
 	o := outcome{at: time.Now()}
 	for i := range homes {
-		o.cards = append(o.cards, homes[i].MACs...)
+		o.nics = append(o.nics, homes[i].MACs...)
 		err := m.join(ctx, &homes[i], g, &o)
 		if errors.Is(err, errNoPort) {
 			m.setOutcome(g.ID, outcome{at: o.at, waits: true})
@@ -99,7 +99,7 @@ func (m *mover) join(ctx context.Context, l *state.StoredLink, g feature.Guest, 
 	if err != nil {
 		return err
 	}
-	port := existing.PortOfCards(g.NICs, l.MACs)
+	port := existing.PortOfNICs(g.NICs, l.MACs)
 	place := existing.PlaceOf(port)
 	if (g.From == "" || l.Kept) && existing.Has(topology.BridgeOf(l.Plugged)) && existing.Replugged(&l.Link, port) != "" {
 		l.Kept = true // an admin has given the VM another bridge or VLAN while it was stopped
@@ -134,7 +134,7 @@ func (m *mover) join(ctx context.Context, l *state.StoredLink, g feature.Guest, 
 	return m.connect(ctx, l)
 }
 
-// noLink records that the cards of a link get none here. against is nil if they need none.
+// noLink records that the NICs of a link get none here. against is nil if they need none.
 func (o *outcome) noLink(l *state.StoredLink, against *state.Objection) {
 	o.unlinked = o.unlinked || !l.First || l.Former != nil
 	if l.Kept {

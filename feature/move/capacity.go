@@ -27,7 +27,7 @@ func (m *mover) capacity(ctx context.Context, _ struct{}) *protocol.Capacity {
 	}
 	index, _, err := m.kernel.Uplink()
 	if err == nil {
-		c.Uplink, err = m.kernel.Load(ctx, topology.New(m.node.Links.All()).Cards(index))
+		c.Uplink, err = m.kernel.Load(ctx, topology.New(m.node.Links.All()).PhysicalNICs(index))
 	}
 	if err != nil {
 		m.node.Log.Debug("the load of the uplink is unknown", "err", err)

@@ -31,17 +31,17 @@ func (c *Config) choice(place string) state.Choice {
 	return state.Automatic
 }
 
-// evidence is what is known about a card of a VM whose home segment this node does not hear.
+// evidence is what is known about a NIC of a VM whose home segment this node does not hear.
 type evidence struct {
 	home         state.Home
 	node         string // this node
-	linked       bool   // the card has had a link to this segment before
+	linked       bool   // the NIC has had a link to this segment before
 	near         bool   // the nodes reach each other without a router
 	surveyed     bool   // atHome is known
 	atHome, here protocol.Survey
 }
 
-// objection returns why Palisade makes no link by itself, or nil if the card needs one.
+// objection returns why Palisade makes no link by itself, or nil if the NIC needs one.
 func (e *evidence) objection() *state.Objection {
 	object := func(doubt bool, format string, args ...any) *state.Objection {
 		return &state.Objection{Why: fmt.Sprintf(format, args...), Doubt: doubt}
@@ -75,8 +75,8 @@ func (e *evidence) ofAnotherSubnet(router ether.Neighbour) bool {
 	return slices.ContainsFunc(e.atHome.Own, has) && len(e.here.Own) > 0 && !slices.ContainsFunc(e.here.Own, has)
 }
 
-// weigh returns why a card gets no link although this node does not hear its home segment, or nil. It notes in the link what the home
-// node sees. place is where the card is on this node, "" if that is not known yet.
+// weigh returns why a NIC gets no link although this node does not hear its home segment, or nil. It notes in the link what the home
+// node sees. place is where the NIC is on this node, "" if that is not known yet.
 func (m *mover) weigh(ctx context.Context, l *state.StoredLink, place string) (*state.Objection, error) {
 	if l.Choice == state.Never {
 		return &state.Objection{Why: fmt.Sprintf("bridges in [move] of %s excludes %s", l.Home.Node, l.Home.Bridge)}, nil
@@ -117,7 +117,7 @@ func noteSurvey(l *state.StoredLink, s *protocol.Survey) {
 	}
 }
 
-// likelyPlace returns where the hypervisor puts a card on this node: where it is now, at a place with the same name as at home, or in the
+// likelyPlace returns where the hypervisor puts a NIC on this node: where it is now, at a place with the same name as at home, or in the
 // bridge of the default route. A hypervisor sets the VLAN a moment after the bridge, so the VLAN is that of the home.
 func (m *mover) likelyPlace(now, home string) string {
 	existing := topology.New(m.node.Links.All())

@@ -43,7 +43,7 @@ func (m *mover) passesFirewall(ctx context.Context, l *state.StoredLink) error {
 	need.IPv6 = slices.ContainsFunc(l.Addresses, netip.Addr.Is6)
 	existing, port := topology.New(m.node.Links.All()), ""
 	if nics := maps.Collect(m.node.Guests())[l.VM]; len(nics) > 0 {
-		port = existing.PortOfCards(nics, l.MACs)
+		port = existing.PortOfNICs(nics, l.MACs)
 	}
 	usual := topology.BridgeOf(m.likelyPlace(cmp.Or(l.Plugged, existing.PlaceOf(port)), l.Home.Bridge))
 	if l.Gateway == nil && existing.Named[usual].Kind == "bridge" && !hasSpanningTree(usual) {

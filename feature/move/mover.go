@@ -53,7 +53,7 @@ type mover struct {
 	busy      map[string]bool              // guests that are being connected, see alone
 	free      *sync.Cond                   // signals that busy has changed
 	working   map[uint32]bool              // links through which frames have passed in both directions
-	lastPorts map[card]homePort            // where the cards of VMs are or were on this node
+	lastPorts map[nic]homePort             // where the NICs of VMs are or were on this node
 	routes    map[fsm.MAC]protocol.Segment // segments of VMs' interfaces that this node routes or has routed; noted when another node asks
 	rooms     map[uint32]linkrules.Room    // of links whose home is here
 	announced map[fsm.MAC]uint32           // by interface of a VM, the link that was last announced to the interface's home segment
@@ -72,7 +72,7 @@ func newMover(n feature.Node, cfg *Config) *mover {
 		node: n, cfg: cfg, kernel: netdev.Kernel{Handle: &netlink.Handle{}}, wake: make(chan struct{}, 1),
 		tasks:   retry.New(n.Log, "a VM is not connected as it should be"),
 		extras:  retry.New(n.Log, "clients can't use the second address of a VM as they should"),
-		working: map[uint32]bool{}, lastPorts: map[card]homePort{}, announced: map[fsm.MAC]uint32{},
+		working: map[uint32]bool{}, lastPorts: map[nic]homePort{}, announced: map[fsm.MAC]uint32{},
 		rooms: map[uint32]linkrules.Room{}, delays: map[string]time.Duration{}, table: n.Tables.Open("move"),
 		second: n.Tables.Open("second"), seconds: "not known",
 		wireGuard: wireguard.Device{KeyFile: filepath.Join(n.DataDir, keyFile)}, sharedPort: n.Tables.Open("wireguard"),

@@ -40,13 +40,13 @@ func (c *portCache) fill(existing *topology.Interfaces, now bool) error {
 	return nil
 }
 
-// card is a network card of a VM. VMs of different customers may have the same MAC address.
-type card struct {
+// nic identifies a NIC of a VM. VMs of different customers may have the same MAC address.
+type nic struct {
 	vm  string
 	mac fsm.MAC
 }
 
-// homePort is how a card is connected to a segment.
+// homePort is how a NIC is connected to a segment.
 type homePort struct {
 	place    string
 	settings bridgeport.Settings
@@ -62,19 +62,19 @@ func (m *mover) remember(existing topology.Interfaces, guests map[string][]fsm.N
 			name := existing.Port(n.Tap)
 			port, listed := existing.Ports[existing.Named[name].Index]
 			if place := existing.PlaceOf(name); place != "" && listed {
-				m.lastPorts[card{vm, n.MAC}] = homePort{place: place, settings: port.Settings, managed: n.ManagedBy != ""}
+				m.lastPorts[nic{vm, n.MAC}] = homePort{place: place, settings: port.Settings, managed: n.ManagedBy != ""}
 			} else if n.Network == fsm.NetworkRouted {
-				delete(m.lastPorts, card{vm, n.MAC})
+				delete(m.lastPorts, nic{vm, n.MAC})
 			}
 		}
 	}
 }
 
-// portOf returns how a card is or was connected on this node. The place is "" if that is not known.
+// portOf returns how a NIC is or was connected on this node. The place is "" if that is not known.
 func (m *mover) portOf(vm string, mac fsm.MAC) homePort {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.lastPorts[card{vm, mac}]
+	return m.lastPorts[nic{vm, mac}]
 }
 
 // look returns this node's interfaces with the present settings of all bridge ports.

@@ -81,8 +81,8 @@ func (m *mover) classifyNICs(q *protocol.HomeQuestion, existing topology.Interfa
 	var routed []fsm.MAC
 	for _, mac := range slices.AppendSeq(slices.Clone(q.Routed), maps.Keys(q.NICs)) {
 		named, askedAsBridged := q.NICs[mac]
-		port := existing.PortOfCards(nics, []fsm.MAC{mac})
-		_, wasBridged := m.lastPorts[card{q.VM, mac}]
+		port := existing.PortOfNICs(nics, []fsm.MAC{mac})
+		_, wasBridged := m.lastPorts[nic{q.VM, mac}]
 		_, wasRouted := m.routes[mac]
 		standalone := existing.Has(port) && existing.Named[port].Master == 0
 		switch {

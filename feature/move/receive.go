@@ -96,18 +96,18 @@ type situation struct {
 // VM's segments, "" if none must.
 func (s *situation) needsArrival(vm *fsm.VM, nics []fsm.NIC, decided bool) (from string, needed bool) {
 	note, _ := state.NoteOf(s.view, vm.ID)
-	hasCard := func(macs []fsm.MAC) bool { return s.existing.Has(s.existing.PortOfCards(nics, macs)) }
+	hasNIC := func(macs []fsm.MAC) bool { return s.existing.Has(s.existing.PortOfNICs(nics, macs)) }
 	isLost := lost(s.links, &note, s.existing, nics)
 	if vm.Migration != nil && (isLost || cameLately(vm, s.now) && !decided && !note.Settled.Is(state.StayOf(vm))) {
 		return vm.Migration.From, true
 	}
-	if isLost || slices.ContainsFunc(note.Kept, func(l state.Link) bool { return hasCard(l.MACs) }) {
+	if isLost || slices.ContainsFunc(note.Kept, func(l state.Link) bool { return hasNIC(l.MACs) }) {
 		return "", true
 	}
 	if decided || note.Settled.Is(state.StayOf(vm)) {
 		return "", false
 	}
-	links := state.InForce(s.view, state.FilterLinks(s.links, func(l *state.StoredLink) bool { return l.VM == vm.ID && hasCard(l.MACs) }))
+	links := state.InForce(s.view, state.FilterLinks(s.links, func(l *state.StoredLink) bool { return l.VM == vm.ID && hasNIC(l.MACs) }))
 	return "", slices.ContainsFunc(links, func(l state.StoredLink) bool {
 		return !slices.ContainsFunc(links, func(o state.StoredLink) bool { return o.Away.Node == vm.Node && state.ShareMACs(&l, &o) })
 	})
@@ -151,8 +151,8 @@ func (m *mover) record(ctx context.Context, id string) error {
 // changes returns what an outcome changes in the state.
 func (o *outcome) changes(view *fsm.View, vm *fsm.VM) (ops []fsm.Op) {
 	note, old := state.NoteOf(view, vm.ID)
-	wasKept := slices.ContainsFunc(note.Kept, func(l state.Link) bool { return len(state.WithoutMACs(l.MACs, o.cards)) < len(l.MACs) })
-	note.Forget(o.cards...)
+	wasKept := slices.ContainsFunc(note.Kept, func(l state.Link) bool { return len(state.WithoutMACs(l.MACs, o.nics)) < len(l.MACs) })
+	note.Forget(o.nics...)
 	for _, mac := range o.ended {
 		note.End(vm, state.Links(view), mac, "")
 	}
@@ -162,7 +162,7 @@ func (o *outcome) changes(view *fsm.View, vm *fsm.VM) (ops []fsm.Op) {
 	if wasKept || o.unlinked {
 		ops = append(ops, state.NoteKind.Put(vm.ID, note, old))
 	}
-	return append(ops, state.ReplaceOffers(view, vm, o.cards, o.offers)...)
+	return append(ops, state.ReplaceOffers(view, vm, o.nics, o.offers)...)
 }
 
 // doubtTime is how long the status reports that a VM may have lost its network. By then somebody has noticed if it has.

@@ -16,13 +16,13 @@ import (
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
-// A hypervisor puts a card into its usual place at each start, and libvirtd also when it restarts itself. The card then goes back into the
+// A hypervisor puts a NIC into its usual place at each start, and libvirtd also when it restarts itself. The NIC then goes back into the
 // bridge of its link. Any other place is the decision of an admin, for example a quarantine, and ends the link.
 
 // plugs is what the loop of a mover remembers about the ports of guests with links.
 type plugs struct {
 	first  map[uint32]string // by link: the value of Link.Plugged, until the state has it
-	linked map[card]bool     // cards that were in the bridge of their link at the last look
+	linked map[nic]bool      // NICs that were in the bridge of their link at the last look
 	new    map[int]time.Time // by ifindex: when the port began to wait for its VLAN
 }
 
@@ -30,15 +30,15 @@ type plugs struct {
 const vlanTime = 300 * time.Millisecond
 
 // followAdmins notes what hypervisors and admins do with the ports of guests that have links to this node. It returns the guests without
-// the cards that must stay where they are.
+// the NICs that must stay where they are.
 func (m *mover) followAdmins(ctx context.Context, links []state.StoredLink, existing topology.Interfaces,
 	guests map[string][]fsm.NIC) map[string][]fsm.NIC {
 	before, movable := m.plugs, maps.Clone(guests)
-	m.plugs = plugs{first: map[uint32]string{}, linked: map[card]bool{}, new: map[int]time.Time{}}
+	m.plugs = plugs{first: map[uint32]string{}, linked: map[nic]bool{}, new: map[int]time.Time{}}
 	for vm, nics := range guests {
 		for _, n := range nics {
 			own := state.FilterLinks(links, func(l *state.StoredLink) bool { return l.VM == vm && slices.Contains(l.MACs, n.MAC) })
-			if len(own) > 0 && !m.followCard(ctx, &own[len(own)-1], existing, n, &before) {
+			if len(own) > 0 && !m.followNIC(ctx, &own[len(own)-1], existing, n, &before) {
 				movable[vm] = slices.DeleteFunc(slices.Clone(movable[vm]), func(o fsm.NIC) bool { return o.MAC == n.MAC })
 			}
 		}
@@ -46,9 +46,9 @@ func (m *mover) followAdmins(ctx context.Context, links []state.StoredLink, exis
 	return movable
 }
 
-// followCard is followAdmins for one card. It reports whether the card may be put into the bridge of its link.
-func (m *mover) followCard(ctx context.Context, l *state.StoredLink, existing topology.Interfaces, n fsm.NIC, before *plugs) bool {
-	port, c := existing.Port(n.Tap), card{l.VM, n.MAC}
+// followNIC is followAdmins for one NIC. It reports whether the NIC may be put into the bridge of its link.
+func (m *mover) followNIC(ctx context.Context, l *state.StoredLink, existing topology.Interfaces, n fsm.NIC, before *plugs) bool {
+	port, c := existing.Port(n.Tap), nic{l.VM, n.MAC}
 	index, place := existing.Named[port].Index, existing.PlaceOf(port)
 	wasLinked := before.linked[c] && index != 0
 	m.plugs.linked[c] = wasLinked || state.NumberOf(existing.Master(port)) != 0
@@ -63,7 +63,7 @@ func (m *mover) followCard(ctx context.Context, l *state.StoredLink, existing to
 		}
 	}
 	plugged := cmp.Or(l.Plugged, before.first[l.Number])
-	if plugged == "" && wasLinked && existing.HasPlace(l.Home.Bridge) { // the stored link lacks Plugged, but its card is connected
+	if plugged == "" && wasLinked && existing.HasPlace(l.Home.Bridge) { // the stored link lacks Plugged, but its NIC is connected
 		plugged = l.Home.Bridge
 	}
 	plugged = cmp.Or(plugged, place)
@@ -84,8 +84,8 @@ func (m *mover) followCard(ctx context.Context, l *state.StoredLink, existing to
 	return !l.Wanted || m.works(l.Number) || m.node.Now().Sub(l.Since) > state.IdleTime
 }
 
-// endHome ends the links of a card that an admin has put into another place.
-func (m *mover) endHome(ctx context.Context, c card, place string) error {
+// endHome ends the links of a NIC that an admin has put into another place.
+func (m *mover) endHome(ctx context.Context, c nic, place string) error {
 	view := m.node.View()
 	vm, known := view.VM(c.vm)
 	if !known || vm.Node != m.node.ID || !m.caughtUp() { // a migration to here may still be aborted
@@ -100,7 +100,7 @@ func (m *mover) endHome(ctx context.Context, c card, place string) error {
 	return nil
 }
 
-// release takes the cards whose links have ended out of the links' bridges.
+// release takes the NICs whose links have ended out of the links' bridges.
 func (m *mover) release(view *fsm.View, existing topology.Interfaces, guests map[string][]fsm.NIC) (failed error) {
 	for vm, nics := range guests {
 		for _, n := range nics {

@@ -146,12 +146,12 @@ func requests(t *testing.T, host nstest.NS) (n int) {
 	return n
 }
 
-func TestACardInABridgeIsNotTakenForRouted(t *testing.T) {
+func TestANICInABridgeIsNotTakenForRouted(t *testing.T) {
 	existing := topology.New([]links.Link{
 		{Index: 1, Name: "br0", Kind: "bridge"}, {Index: 2, Name: "tap0", Master: 1, MasterKind: "bridge"}, {Index: 3, Name: "tap1"},
 	})
 	departed := fsm.MAC{2, 9}
-	m := &mover{lastPorts: map[card]homePort{{"", departed}: {place: "br0"}}}
+	m := &mover{lastPorts: map[nic]homePort{{"", departed}: {place: "br0"}}}
 	q := protocol.HomeQuestion{NICs: map[fsm.MAC]string{linktest.Mail: ""}, Routed: []fsm.MAC{linktest.Web, departed}}
 	m.classifyNICs(&q, existing, []fsm.NIC{{MAC: linktest.Web, Tap: "tap0"}, {MAC: linktest.Mail, Tap: "tap1"}})
 	if want := (protocol.HomeQuestion{NICs: map[fsm.MAC]string{linktest.Web: "", departed: ""},

@@ -17,7 +17,7 @@ func (m *mover) runTidy(ctx context.Context) error {
 	}}.Run(ctx)
 }
 
-// tidy deletes links and notes that are not needed any more. If deleting a link would lose the home segment of a network card, it saves
+// tidy deletes links and notes that are not needed any more. If deleting a link would lose the home segment of a NIC, it saves
 // that segment in the VM's state.HomeNote.
 func (m *mover) tidy(ctx context.Context, all []state.StoredLink) (failed error) {
 	for i := range all {

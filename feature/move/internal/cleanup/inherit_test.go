@@ -48,15 +48,15 @@ func TestWhoInheritsAHome(t *testing.T) {
 		before          bool // it ran before the old VM was deleted
 		successor, want bool
 	}{
-		"the same card and address":     {id: "new", node: "c", mac: linktest.Web, addresses: []netip.Addr{address}, want: true},
-		"the same card on the node":     {id: "new", node: "b", mac: linktest.Web, want: true},
-		"the same card on another node": {id: "new", node: "c", mac: linktest.Web},
-		"another address":               {id: "new", node: "b", mac: linktest.Web, addresses: []netip.Addr{other}},
-		"another owner":                 {id: "new", node: "b", owner: "bob", mac: linktest.Web, addresses: []netip.Addr{address}},
-		"a twin that ran before":        {id: "new", node: "b", mac: linktest.Web, before: true},
-		"its successor with a new card": {id: "new", node: "c", mac: linktest.Mail, successor: true, want: true},
-		"itself with a new card":        {id: "web", node: "b", mac: linktest.Mail, addresses: []netip.Addr{address}, want: true},
-		"itself in another network":     {id: "web", node: "b", mac: linktest.Mail, addresses: []netip.Addr{other}},
+		"the same NIC and address":     {id: "new", node: "c", mac: linktest.Web, addresses: []netip.Addr{address}, want: true},
+		"the same NIC on the node":     {id: "new", node: "b", mac: linktest.Web, want: true},
+		"the same NIC on another node": {id: "new", node: "c", mac: linktest.Web},
+		"another address":              {id: "new", node: "b", mac: linktest.Web, addresses: []netip.Addr{other}},
+		"another owner":                {id: "new", node: "b", owner: "bob", mac: linktest.Web, addresses: []netip.Addr{address}},
+		"a twin that ran before":       {id: "new", node: "b", mac: linktest.Web, before: true},
+		"its successor with a new NIC": {id: "new", node: "c", mac: linktest.Mail, successor: true, want: true},
+		"itself with a new NIC":        {id: "web", node: "b", mac: linktest.Mail, addresses: []netip.Addr{address}, want: true},
+		"itself in another network":    {id: "web", node: "b", mac: linktest.Mail, addresses: []netip.Addr{other}},
 	} {
 		withSuccessions(t, func(f *apitest.Fleet, apply func(fsm.Op)) {
 			l := linktest.LinkTo(7, "b", 1)

@@ -43,7 +43,7 @@ func Link(l *state.StoredLink, all []state.StoredLink, view *fsm.View, now time.
 	remove := []fsm.Op{l.Delete()}
 	vm, known := view.VM(l.VM)
 	left := *l
-	left.MACs = state.CardsInForce(view, l)
+	left.MACs = state.NICsInForce(view, l)
 	if len(left.MACs) == 0 {
 		if known && vm.Node == l.Away.Node || deletable(l, view, now) {
 			return remove
@@ -67,7 +67,7 @@ func Link(l *state.StoredLink, all []state.StoredLink, view *fsm.View, now time.
 	return remove
 }
 
-// needsKeeping reports whether the cards of a link that is deleted would be left without a home.
+// needsKeeping reports whether the NICs of a link that is deleted would be left without a home.
 func needsKeeping(l *state.StoredLink, all []state.StoredLink, vm *fsm.VM, view *fsm.View) bool {
 	note, _ := state.NoteOf(view, vm.ID)
 	connected := slices.ContainsFunc(all, func(o state.StoredLink) bool {

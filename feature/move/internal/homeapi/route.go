@@ -51,7 +51,7 @@ func Route(n feature.Node) api.Route {
 	})
 }
 
-// putHome changes the home of a VM's cards. For a running VM it returns when the cards are connected as asked.
+// putHome changes the home of a VM's NICs. For a running VM it returns when the NICs are connected as asked.
 func putHome(ctx context.Context, f api.Fleet, in *homeInput, vm *fsm.VM, now time.Time) error {
 	view, body := f.View(), &in.Body
 	switch {
@@ -62,7 +62,7 @@ func putHome(ctx context.Context, f api.Fleet, in *homeInput, vm *fsm.VM, now ti
 	case body.Node == vm.Node && vm.Node != "":
 		return api.Refuse(wire.CodeConflict, "VM %s is on %s; to end its tunnels, say here instead of the node", vm.ID, vm.Node)
 	}
-	cards, err := chosenCards(view, vm, body)
+	nics, err := chosenNICs(view, vm, body)
 	if err != nil {
 		return err
 	}
@@ -75,9 +75,9 @@ func putHome(ctx context.Context, f api.Fleet, in *homeInput, vm *fsm.VM, now ti
 	note, _ := state.NoteOf(view, vm.ID)
 	var ops []fsm.Op
 	if body.Here {
-		ops, err = state.ReplaceOffers(view, vm, cards, nil), endHomes(ctx, f, vm, &note, cards, body.Bridge)
+		ops, err = state.ReplaceOffers(view, vm, nics, nil), endHomes(ctx, f, vm, &note, nics, body.Bridge)
 	} else {
-		err = wantHomes(ctx, f, vm, &note, cards, body, now)
+		err = wantHomes(ctx, f, vm, &note, nics, body, now)
 	}
 	if err != nil {
 		return err
@@ -93,7 +93,7 @@ func putHome(ctx context.Context, f api.Fleet, in *homeInput, vm *fsm.VM, now ti
 	if vm.State != fsm.VMRunning {
 		return nil
 	}
-	why := awaitCards(ctx, f, vm, cards, res.Index)
+	why := awaitNICs(ctx, f, vm, nics, res.Index)
 	switch {
 	case why == "":
 		return nil
@@ -118,13 +118,13 @@ func askNode[Q, A any](ctx context.Context, f api.Fleet, question fsm.Question[Q
 	return answer, nil
 }
 
-// chosenCards returns the cards of a VM that a request is about.
-func chosenCards(view *fsm.View, vm *fsm.VM, body *homeRequest) ([]fsm.MAC, error) {
-	cards := state.AllCards(vm)
+// chosenNICs returns the NICs of a VM that a request is about.
+func chosenNICs(view *fsm.View, vm *fsm.VM, body *homeRequest) ([]fsm.MAC, error) {
+	nics := state.AllMACs(vm)
 	if body.MAC != "" {
 		mac, err := net.ParseMAC(body.MAC)
-		if err != nil || len(mac) != len(fsm.MAC{}) || !slices.Contains(cards, fsm.MAC(mac)) {
-			return nil, api.Refuse(wire.CodeInvalid, "mac: VM %s has no interface %s; it has %s", vm.ID, api.Echo(body.MAC), listMACs(cards))
+		if err != nil || len(mac) != len(fsm.MAC{}) || !slices.Contains(nics, fsm.MAC(mac)) {
+			return nil, api.Refuse(wire.CodeInvalid, "mac: VM %s has no interface %s; it has %s", vm.ID, api.Echo(body.MAC), listMACs(nics))
 		}
 		return []fsm.MAC{fsm.MAC(mac)}, nil
 	}
@@ -140,9 +140,9 @@ func chosenCards(view *fsm.View, vm *fsm.VM, body *homeRequest) ([]fsm.MAC, erro
 		}
 	}
 	if len(concerned) == 0 && !body.Here {
-		concerned = cards
-		if len(cards) != 1 {
-			return nil, api.Refuse(wire.CodeAmbiguous, "VM %s has %s; name one interface by its MAC address", vm.ID, listMACs(cards))
+		concerned = nics
+		if len(nics) != 1 {
+			return nil, api.Refuse(wire.CodeAmbiguous, "VM %s has %s; name one interface by its MAC address", vm.ID, listMACs(nics))
 		}
 	}
 	if len(concerned) > 1 && body.Bridge != "" {
@@ -155,14 +155,14 @@ func listMACs(macs []fsm.MAC) string {
 	return cmp.Or(strings.Join(macTexts(macs), " and "), "no known interface")
 }
 
-// endHomes records in note that the homes of cards end. It returns an error if a card in a link's bridge has no place on the VM's node.
-func endHomes(ctx context.Context, f api.Fleet, vm *fsm.VM, note *state.HomeNote, cards []fsm.MAC, place string) error {
+// endHomes records in note that the homes of NICs end. It returns an error if a NIC in a link's bridge has no place on the VM's node.
+func endHomes(ctx context.Context, f api.Fleet, vm *fsm.VM, note *state.HomeNote, nics []fsm.MAC, place string) error {
 	all := state.Links(f.View())
-	for _, mac := range cards {
+	for _, mac := range nics {
 		note.End(vm, all, mac, place)
 	}
 	for _, l := range state.ActiveLinks(f.View()) {
-		for _, mac := range cards {
+		for _, mac := range nics {
 			e := note.Ending(l.Number, mac)
 			if l.VM != vm.ID || e == nil || vm.State != fsm.VMRunning {
 				continue
@@ -184,14 +184,14 @@ func endHomes(ctx context.Context, f api.Fleet, vm *fsm.VM, note *state.HomeNote
 }
 
 // wantHomes adds the homes that a request asks for to a note.
-func wantHomes(ctx context.Context, f api.Fleet, vm *fsm.VM, note *state.HomeNote, cards []fsm.MAC, body *homeRequest,
+func wantHomes(ctx context.Context, f api.Fleet, vm *fsm.VM, note *state.HomeNote, nics []fsm.MAC, body *homeRequest,
 	now time.Time) error {
 	view := f.View()
 	if _, known := view.Node(body.Node); !known || state.Leaves(view, body.Node) {
 		return api.Refuse(wire.CodeConflict, "there is no node %s, or it is drained", api.Echo(body.Node))
 	}
 	q := protocol.HomeQuestion{VM: vm.ID, NICs: map[fsm.MAC]string{}, Exact: true}
-	for _, mac := range cards {
+	for _, mac := range nics {
 		if state.Network(view, vm.ID, fsm.NIC{MAC: mac}) == fsm.NetworkRouted && body.Bridge == "" {
 			q.Routed = append(q.Routed, mac)
 			continue
@@ -242,9 +242,9 @@ func undoHome(ctx context.Context, f api.Fleet, vm string, before *state.HomeNot
 	return err
 }
 
-// awaitCards waits until a VM's node has connected its cards as the state says from a log index on. It returns why that has not happened,
+// awaitNICs waits until a VM's node has connected its NICs as the state says from a log index on. It returns why that has not happened,
 // "" if it has.
-func awaitCards(ctx context.Context, f api.Fleet, vm *fsm.VM, cards []fsm.MAC, index uint64) string {
+func awaitNICs(ctx context.Context, f api.Fleet, vm *fsm.VM, nics []fsm.MAC, index uint64) string {
 	ctx, cancel := context.WithTimeout(ctx, protocol.ArriveTime+wan.ArrivalTimeout+3*time.Second)
 	defer cancel()
 	for loop.Sleep(ctx, protocol.HearTime) {
@@ -258,7 +258,7 @@ func awaitCards(ctx context.Context, f api.Fleet, vm *fsm.VM, cards []fsm.MAC, i
 			return states.Why
 		}
 		links := state.ActiveLinks(view)
-		open := slices.ContainsFunc(cards, func(mac fsm.MAC) bool {
+		open := slices.ContainsFunc(nics, func(mac fsm.MAC) bool {
 			var want uint32
 			if own := state.FilterLinks(links, func(l *state.StoredLink) bool {
 				return l.VM == vm.ID &&

@@ -69,16 +69,16 @@ func TestSurplus(t *testing.T) {
 	}
 }
 
-// TestCards: the traffic of VMs is only counted by the cards below the node's bridges.
-func TestCards(t *testing.T) {
+// TestNICs: the traffic of VMs is only counted by the NICs below the node's bridges.
+func TestNICs(t *testing.T) {
 	all := topology.New([]links.Link{
 		{Index: 1, Name: "eth0"}, {Index: 2, Name: "bond0", Kind: "bond"}, {Index: 3, Name: "eth1", Master: 2},
 		{Index: 4, Name: "eth0.7", Kind: "vlan", Lower: 1, Master: 5}, {Index: 5, Name: "br0", Kind: "bridge"},
 		{Index: 6, Name: "vnet0", Kind: "tun", Master: 5}, {Index: 7, Name: "br1", Kind: "bridge"}, {Index: 8, Name: "eth2", Master: 7},
 	})
 	for index, want := range map[int][]string{0: nil, 1: {"eth0"}, 2: {"bond0"}, 4: {"eth0"}, 5: {"eth0"}, 6: nil, 7: {"eth2"}} {
-		if got := all.Cards(index); !reflect.DeepEqual(got, want) {
-			t.Errorf("the cards of %s are %q, want %q", all.Indexed[index].Name, got, want)
+		if got := all.PhysicalNICs(index); !reflect.DeepEqual(got, want) {
+			t.Errorf("the NICs of %s are %q, want %q", all.Indexed[index].Name, got, want)
 		}
 	}
 }

@@ -109,12 +109,12 @@ func (k Kernel) Router() (Router, error) {
 // loadTime is how long a node measures the traffic of its uplink.
 const loadTime = 500 * time.Millisecond
 
-// Load returns the load of the busiest of these cards, in percent of its speed. It counts the direction with more traffic. Cards whose
+// Load returns the load of the busiest of these NICs, in percent of its speed. It counts the direction with more traffic. NICs whose
 // speed is unknown do not count.
-func (k Kernel) Load(ctx context.Context, cards []string) (percent int, err error) {
+func (k Kernel) Load(ctx context.Context, nics []string) (percent int, err error) {
 	before, speeds := map[string]*netlink.LinkStatistics{}, map[string]float64{} // speeds in Mbit/s
-	for _, name := range cards {
-		text, _ := os.ReadFile(filepath.Join("/sys/class/net", name, "speed")) // virtual cards have none
+	for _, name := range nics {
+		text, _ := os.ReadFile(filepath.Join("/sys/class/net", name, "speed")) // virtual NICs have none
 		if speeds[name], err = strconv.ParseFloat(string(bytes.TrimSpace(text)), 64); err != nil || speeds[name] <= 0 {
 			continue
 		}

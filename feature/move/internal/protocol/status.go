@@ -44,12 +44,12 @@ type LinkState struct {
 	Encrypted bool `json:"encrypted,omitempty"`
 }
 
-// AskPorts asks the node of a VM through which links its cards are connected. The question is the VM's id.
+// AskPorts asks the node of a VM through which links its NICs are connected. The question is the VM's id.
 const AskPorts fsm.Question[string, PortStates] = "link_ports"
 
 // PortStates is the answer to AskPorts.
 type PortStates struct {
-	Links map[fsm.MAC]uint32 `json:"links"` // by card: the link in whose bridge it is
+	Links map[fsm.MAC]uint32 `json:"links"` // by NIC: the link in whose bridge it is
 	Why   string             `json:"why"`   // why the last attempt to connect the VM has failed
 }
 

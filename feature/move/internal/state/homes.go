@@ -61,7 +61,7 @@ func outdated(l *StoredLink, all []StoredLink, view *fsm.View) bool {
 	return len(present) > 0 && present[len(present)-1].Home.Node != l.Home.Node
 }
 
-// FormerHome returns the segment that cards left, without getting a link, when the VM came to the node g.From; nil if there is none. If
+// FormerHome returns the segment that NICs left, without getting a link, when the VM came to the node g.From; nil if there is none. If
 // they now return to that segment, a link to the segment of g.From would take them offline.
 func FormerHome(view *fsm.View, g feature.Guest, macs []fsm.MAC) *Home {
 	stored, _ := OfferKind.Get(view, g.ID)

@@ -9,22 +9,22 @@ import (
 	"github.com/palisade/palisade/internal/linux/bridgeport"
 )
 
-// HomeNote says which cards of a VM are to get a link, and which links have ended.
+// HomeNote says which NICs of a VM are to get a link, and which links have ended.
 type HomeNote struct {
-	// Kept are the homes of cards that have no link now. The node on which the VM runs next makes one, unless it is in that segment.
+	// Kept are the homes of NICs that have no link now. The node on which the VM runs next makes one, unless it is in that segment.
 	Kept []Link `json:"kept,omitempty"`
 	// Ended are the links that an admin has ended.
 	Ended []Ending `json:"ended,omitempty"`
-	// Settled is the last stay of the VM for which it was decided which cards get links. During that stay, deleted links to other nodes do
+	// Settled is the last stay of the VM for which it was decided which NICs get links. During that stay, deleted links to other nodes do
 	// not become kept homes.
 	Settled Stay `json:"settled,omitzero"`
 }
 
-// Ending ends a link for one card.
+// Ending ends a link for one NIC.
 type Ending struct {
 	Link uint32  `json:"link"`
 	MAC  fsm.MAC `json:"mac"`
-	// Place is where the card goes if it is still in the link's bridge, and Settings are those of its port there.
+	// Place is where the NIC goes if it is still in the link's bridge, and Settings are those of its port there.
 	Place    string              `json:"place,omitempty"`
 	Settings bridgeport.Settings `json:"settings,omitzero"`
 }
@@ -47,7 +47,7 @@ func StayOf(vm *fsm.VM) Stay {
 // Is reports whether two stays are the same.
 func (s Stay) Is(other Stay) bool { return s.Node == other.Node && s.Since.Equal(other.Since) }
 
-// Offer describes cards that have left a segment and got no link.
+// Offer describes NICs that have left a segment and got no link.
 type Offer struct {
 	Objection
 	MACs  []fsm.MAC `json:"macs"`
@@ -76,7 +76,7 @@ func OffersOf(view *fsm.View, vm *fsm.VM) []Offer {
 	return nil
 }
 
-// Ending returns the ending of a link for a card, nil if the link has not ended.
+// Ending returns the ending of a link for a NIC, nil if the link has not ended.
 func (n *HomeNote) Ending(link uint32, mac fsm.MAC) *Ending {
 	if i := slices.IndexFunc(n.Ended, func(e Ending) bool { return e.Link == link && e.MAC == mac }); i >= 0 {
 		return &n.Ended[i]
@@ -84,7 +84,7 @@ func (n *HomeNote) Ending(link uint32, mac fsm.MAC) *Ending {
 	return nil
 }
 
-// Forget removes cards from the kept homes.
+// Forget removes NICs from the kept homes.
 func (n *HomeNote) Forget(macs ...fsm.MAC) {
 	var kept []Link
 	for _, l := range n.Kept {
@@ -95,14 +95,14 @@ func (n *HomeNote) Forget(macs ...fsm.MAC) {
 	n.Kept = kept
 }
 
-// Keep adds the home of a link. It replaces other homes of the same cards.
+// Keep adds the home of a link. It replaces other homes of the same NICs.
 func (n *HomeNote) Keep(l Link) {
 	n.Forget(l.MACs...)
 	l.Second, l.Replaces = nil, ""
 	n.Kept = append(n.Kept, l)
 }
 
-// End ends the home of a card, with all of its links. place is as in ending; "" stands for where the hypervisor has put the card.
+// End ends the home of a NIC, with all of its links. place is as in ending; "" stands for where the hypervisor has put the NIC.
 func (n *HomeNote) End(vm *fsm.VM, all []StoredLink, mac fsm.MAC, place string) {
 	n.Forget(mac)
 	n.Settled = StayOf(vm)
@@ -118,18 +118,18 @@ func WithoutMACs(all, removed []fsm.MAC) []fsm.MAC {
 	return slices.DeleteFunc(slices.Clone(all), func(mac fsm.MAC) bool { return slices.Contains(removed, mac) })
 }
 
-// InForce returns the links without the cards for which they have ended, and without those that have no card left.
+// InForce returns the links without the NICs for which they have ended, and without those that have no NIC left.
 func InForce(view *fsm.View, all []StoredLink) (links []StoredLink) {
 	for _, l := range all {
-		if l.MACs = CardsInForce(view, &l); len(l.MACs) > 0 {
+		if l.MACs = NICsInForce(view, &l); len(l.MACs) > 0 {
 			links = append(links, l)
 		}
 	}
 	return links
 }
 
-// CardsInForce returns the cards for which a link has not ended.
-func CardsInForce(view *fsm.View, l *StoredLink) []fsm.MAC {
+// NICsInForce returns the NICs for which a link has not ended.
+func NICsInForce(view *fsm.View, l *StoredLink) []fsm.MAC {
 	note, _ := NoteOf(view, l.VM)
 	return slices.DeleteFunc(slices.Clone(l.MACs), func(mac fsm.MAC) bool { return note.Ending(l.Number, mac) != nil })
 }
@@ -141,11 +141,11 @@ type Objection struct {
 	Doubt bool `json:"doubt,omitempty"`
 }
 
-// ReplaceOffers returns the change that replaces the offers for some cards of a VM. It also removes the offers of earlier stays.
-func ReplaceOffers(view *fsm.View, vm *fsm.VM, cards []fsm.MAC, made []Offer) []fsm.Op {
+// ReplaceOffers returns the change that replaces the offers for some NICs of a VM. It also removes the offers of earlier stays.
+func ReplaceOffers(view *fsm.View, vm *fsm.VM, nics []fsm.MAC, made []Offer) []fsm.Op {
 	var items []Offer
 	for _, o := range OffersOf(view, vm) {
-		if o.MACs = WithoutMACs(o.MACs, cards); len(o.MACs) > 0 {
+		if o.MACs = WithoutMACs(o.MACs, nics); len(o.MACs) > 0 {
 			items = append(items, o)
 		}
 	}

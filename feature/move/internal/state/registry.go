@@ -49,7 +49,7 @@ func ManagerOf(view *fsm.View, g feature.Guest, mac fsm.MAC) string {
 	return ""
 }
 
-// AddressesOf returns the addresses that the state knows of some cards of a VM. Declared addresses count for all cards.
+// AddressesOf returns the addresses that the state knows of some NICs of a VM. Declared addresses count for all NICs.
 func AddressesOf(view *fsm.View, id string, macs []fsm.MAC) (addresses []netip.Addr) {
 	const limit = 8
 	vm, known := view.VM(id)
@@ -69,8 +69,8 @@ func AddressesOf(view *fsm.View, id string, macs []fsm.MAC) (addresses []netip.A
 	return addresses[:min(len(addresses), limit)]
 }
 
-// AllCards returns the MAC addresses of a VM's cards, each once.
-func AllCards(vm *fsm.VM) (macs []fsm.MAC) {
+// AllMACs returns the MAC addresses of a VM's NICs, each once.
+func AllMACs(vm *fsm.VM) (macs []fsm.MAC) {
 	for _, n := range vm.NICs {
 		if n.MAC != (fsm.MAC{}) && !slices.Contains(macs, n.MAC) {
 			macs = append(macs, n.MAC)
@@ -79,7 +79,7 @@ func AllCards(vm *fsm.VM) (macs []fsm.MAC) {
 	return macs
 }
 
-// VMsWithMAC returns the VMs that have a card with this address.
+// VMsWithMAC returns the VMs that have a NIC with this address.
 func VMsWithMAC(view *fsm.View, mac fsm.MAC) (vms []*fsm.VM) {
 	for vm := range view.VMsWithHardware(mac) {
 		if slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return n.MAC == mac }) {

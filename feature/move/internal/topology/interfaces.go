@@ -20,8 +20,8 @@ type Interfaces struct {
 	FiltersVLANs bool // one of the bridges does
 }
 
-// PortOfCards returns the port of the first of these cards of a guest, "" if the guest has none of them.
-func (i Interfaces) PortOfCards(nics []fsm.NIC, macs []fsm.MAC) string {
+// PortOfNICs returns the port of the first of these NICs of a guest, "" if the guest has none of them.
+func (i Interfaces) PortOfNICs(nics []fsm.NIC, macs []fsm.MAC) string {
 	for _, n := range nics {
 		if slices.Contains(macs, n.MAC) {
 			return i.Port(n.Tap)
@@ -30,20 +30,20 @@ func (i Interfaces) PortOfCards(nics []fsm.NIC, macs []fsm.MAC) string {
 	return ""
 }
 
-// Cards returns the network cards and bonds through which the packets of an interface leave the node. A bridge itself does not count the
+// PhysicalNICs returns the NICs and bonds through which the packets of an interface leave the node. A bridge itself does not count the
 // packets that it forwards for VMs.
-func (i Interfaces) Cards(index int) (names []string) {
+func (i Interfaces) PhysicalNICs(index int) (names []string) {
 	switch l := i.Indexed[index]; l.Kind {
 	case "", "bond", "team":
 		if l.Index != 0 {
 			names = append(names, l.Name)
 		}
 	case "vlan":
-		return i.Cards(l.Lower)
+		return i.PhysicalNICs(l.Lower)
 	case "bridge":
 		for _, port := range i.Indexed {
 			if port.Master == index {
-				names = append(names, i.Cards(port.Index)...)
+				names = append(names, i.PhysicalNICs(port.Index)...)
 			}
 		}
 	}
@@ -82,7 +82,7 @@ func (i Interfaces) Port(tap string) string {
 	return tap
 }
 
-// Replugged returns the place that an admin has chosen for the port of a card, "" if it is where the hypervisor usually puts it.
+// Replugged returns the place that an admin has chosen for the port of a NIC, "" if it is where the hypervisor usually puts it.
 func (i Interfaces) Replugged(l *state.Link, port string) string {
 	bridge, vlan := SplitPlace(l.Plugged)
 	_, homeVLAN := SplitPlace(l.Home.Bridge)
