@@ -29,18 +29,18 @@ func TestRestriction(t *testing.T) {
 		"each direction": {[]Op{oneWay(Out), oneWay(In)}, map[string]RestrictionLevel{"v1": CutOff, "v2": CutOff}},
 		"one way, one address": {[]Op{oneWay(In), AddBlock{Target: Target{Prefix: prefix("203.0.113.5/32")}, Terms: Terms{Direction: Out}}},
 			map[string]RestrictionLevel{"v1": Restricted, "v2": CutOff}},
-		"the one with its card": {[]Op{onVM("v3")}, map[string]RestrictionLevel{"v3": CutOff}},
+		"the one with its NIC": {[]Op{onVM("v3")}, map[string]RestrictionLevel{"v3": CutOff}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			s := NewStore()
 			log := newLog(s)
-			card := MAC{2, 0, 0, 0, 0, 1}
+			nic := MAC{2, 0, 0, 0, 0, 1}
 			log.ok(t, ObserveVM{ID: "v1", Node: "n1", Phase: PhaseRunning, Epoch: 1,
-				NICs: []NIC{{MAC: card, Addresses: []netip.Addr{addr("203.0.113.5"), addr("2001:db8::5")}}}})
+				NICs: []NIC{{MAC: nic, Addresses: []netip.Addr{addr("203.0.113.5"), addr("2001:db8::5")}}}})
 			log.ok(t, ObserveVM{ID: "v2", Node: "n1", Phase: PhaseRunning, Epoch: 1,
 				NICs: []NIC{{MAC: MAC{2, 0, 0, 0, 0, 2}, Addresses: []netip.Addr{addr("203.0.113.5")}}}})
 			log.ok(t, ObserveVM{ID: "v3", Node: "n1", Phase: PhaseRunning, Epoch: 1,
-				NICs: []NIC{{MAC: card, Addresses: []netip.Addr{addr("203.0.113.7")}}}})
+				NICs: []NIC{{MAC: nic, Addresses: []netip.Addr{addr("203.0.113.7")}}}})
 			log.ok(t, ObserveVM{ID: "v4", Node: "n1", Phase: PhaseRunning, Epoch: 1,
 				NICs: []NIC{{MAC: MAC{2, 0, 0, 0, 0, 4}, Addresses: []netip.Addr{addr("198.51.100.4")}}}})
 			log.ok(t, DeclareVM{ID: "v1", Owner: "a"})

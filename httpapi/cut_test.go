@@ -64,9 +64,9 @@ func TestABlockIsNotInForceWithoutTheNodeOfTheVM(t *testing.T) {
 	}
 }
 
-// TestACardOfItsOwn: the packets of a VM with a network card of its own (PCI passthrough) do not pass the node's kernel, so a block can't
+// TestANICOfItsOwn: the packets of a VM with a NIC of its own (PCI passthrough) do not pass the node's kernel, so a block can't
 // stop them.
-func TestACardOfItsOwn(t *testing.T) {
+func TestANICOfItsOwn(t *testing.T) {
 	f := newFleet(t, "n2")
 	ops := onNode("web", "n2", "52:54:00:00:00:01", "acct-1", "203.0.113.7")
 	seen := ops[0].(fsm.ObserveVM) //nolint:forcetypeassert // onNode puts it first

@@ -75,7 +75,7 @@ func deployOverOthers(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 // linkApp links the app of a guest's owner to the guest's private address, which another customer has too. That one's app is refused.
 func linkApp(t *testing.T, l *lab, g fleet.Guest) ([]string, func()) {
 	for _, app := range appOwners {
-		_, err := l.Palisade(t.Context(), "app", "connect", app, "db="+g.VM+"@"+g.Cards[0].Address+":7")
+		_, err := l.Palisade(t.Context(), "app", "connect", app, "db="+g.VM+"@"+g.PrivateNICs[0].Address+":7")
 		if (err == nil) != (app == g.Owner) {
 			t.Errorf("the link from the app of %s: %v", app, err)
 		}

@@ -36,7 +36,7 @@ func (d deed) canBeDoneTo(g fleet.Guest) bool { return d.fits == nil || d.fits(g
 // deeds returns all kinds of deeds of TestBystandersNoticeNothing.
 func deeds() []deed {
 	return []deed{
-		{name: "the command line blocks", fits: func(g fleet.Guest) bool { return len(g.Cards) > 0 }, do: blockByCommand},
+		{name: "the command line blocks", fits: func(g fleet.Guest) bool { return len(g.PrivateNICs) > 0 }, do: blockByCommand},
 		{name: "the command line blocks the standby", fits: func(g fleet.Guest) bool { return g.Name == "carol-standby" }, do: blockByCommand},
 		{name: "the API blocks the account of", do: blockAccount},
 		{name: "the API blocks the account and app of", fits: func(g fleet.Guest) bool { return g.Owner == appOwners[0] }, do: blockAccount},
@@ -49,7 +49,7 @@ func deeds() []deed {
 		{name: "a report that a person confirms blocks", fits: func(g fleet.Guest) bool { return g.Bridge == "" }, do: blockByReport},
 		{name: "readers report the honest mail server", fits: func(g fleet.Guest) bool { return g.Bridge == "" }, do: reportHonestMail},
 		{name: "an app is run over another by the owner of", do: deployOverOthers},
-		{name: "an app is linked to", fits: func(g fleet.Guest) bool { return len(g.Cards) > 0 }, do: linkApp},
+		{name: "an app is linked to", fits: func(g fleet.Guest) bool { return len(g.PrivateNICs) > 0 }, do: linkApp},
 		{name: "a quota cuts off", fits: func(g fleet.Guest) bool { return g.DHCP }, do: blockByQuota},
 		{name: "mail is closed for all but", do: closeMail},
 		{name: "the panel suspends", do: suspend},

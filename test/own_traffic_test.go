@@ -41,7 +41,7 @@ func TestSlowOnlyAnAttackIsWaived(t *testing.T) {
 		}
 		return billed, waived, incomplete
 	}
-	before, _ := l.cardCounters(t, "guest1")
+	before, _ := l.nicCounters(t, "guest1")
 	connection, payload := outside.Connects(t, address, 8080), int64(0)
 	transfer := func() {
 		for range 10 {
@@ -59,7 +59,7 @@ func TestSlowOnlyAnAttackIsWaived(t *testing.T) {
 	l.Eventually(t, "the flood goes on", func() error { return errorUnless(syns() > detected+leastSYNs, "too few packets") })
 	stop()
 	transfer()
-	after, _ := l.cardCounters(t, "guest1")
+	after, _ := l.nicCounters(t, "guest1")
 	l.Eventually(t, "all bytes are booked", func() error {
 		billed, waived, _ := bill()
 		return errorUnless(billed+waived > (after-before)*995/1000, fmt.Sprint(billed, " and ", waived, " of ", after-before))

@@ -13,16 +13,16 @@ import (
 	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
-// cardCounters returns the bytes that a guest has received and sent by its own counters.
-func (l *lab) cardCounters(t *testing.T, guest string) (in, out int64) {
+// nicCounters returns the bytes that a guest has received and sent by its own counters.
+func (l *lab) nicCounters(t *testing.T, guest string) (in, out int64) {
 	t.Helper()
-	var cards []struct {
+	var nics []struct {
 		Stats64 struct{ RX, TX struct{ Bytes int64 } }
 	}
-	if err := json.Unmarshal([]byte(l.inside(t, guest, "ip", "-s", "-j", "link", "show", "eth0")), &cards); err != nil {
+	if err := json.Unmarshal([]byte(l.inside(t, guest, "ip", "-s", "-j", "link", "show", "eth0")), &nics); err != nil {
 		t.Fatal(err)
 	}
-	return cards[0].Stats64.RX.Bytes, cards[0].Stats64.TX.Bytes
+	return nics[0].Stats64.RX.Bytes, nics[0].Stats64.TX.Bytes
 }
 
 // TestSlowAQuotaSurvivesFaults: with real agents, the sums equal the guest's own after a killed agent, a migration, a reinstallation and a
@@ -51,7 +51,7 @@ func TestSlowAQuotaSurvivesFaults(t *testing.T) {
 	l.Eventually(t, "there are counters", func() error {
 		return errorUnless(strings.Contains(l.inside(t, "node-1", "nft", "list", "tables"), "palisade_traffic"), "no table")
 	})
-	in, out := l.cardCounters(t, "guest1")
+	in, out := l.nicCounters(t, "guest1")
 
 	visit()
 	l.kill(t, "node-1")
@@ -74,7 +74,7 @@ func TestSlowAQuotaSurvivesFaults(t *testing.T) {
 	l.start(t, leader)
 
 	l.says(t, "node-2", "10 Mbit/s of public traffic", "vm", "show", installed.VM)
-	inNow, outNow := l.cardCounters(t, "guest1")
+	inNow, outNow := l.nicCounters(t, "guest1")
 	l.Eventually(t, "the sums are the guest's", func() error {
 		var q struct {
 			Period struct {

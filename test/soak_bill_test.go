@@ -30,7 +30,7 @@ func (l *lab) startBill(t *testing.T) *soakBill {
 	server.Echoes(t, 8080)
 	l.palisade(t, "quota", "set", g.VM, "100TB", "--day", calendar.BillingDay())
 	b := &soakBill{l: l, guest: &testnet.Endpoint{NS: testnet.OpenNamespace(t, g.Netns)}, server: outside.Addr}
-	b.in, b.out = l.cardCounters(t, billedGuest)
+	b.in, b.out = l.nicCounters(t, billedGuest)
 	for range 5 { // so that the probes of the upgrade, which are on the bill already, are within the tolerance
 		b.transfer(t)
 	}
@@ -49,7 +49,7 @@ func (b *soakBill) transfer(t *testing.T) {
 // check allows a difference of 1 %, because ARP, multicast, and the probes during a reboot are not billed.
 func (b *soakBill) check(t *testing.T) {
 	t.Helper()
-	in, out := b.l.cardCounters(t, billedGuest)
+	in, out := b.l.nicCounters(t, billedGuest)
 	in, out = in-b.in, out-b.out
 	near := func(billed, counted int64) bool { return max(billed-counted, counted-billed) < counted/100 }
 	var sums string

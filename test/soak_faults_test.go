@@ -116,8 +116,8 @@ func (s *soakRun) blockAndLift(t *testing.T, node string) {
 func (s *soakRun) reboot(t *testing.T, node string) {
 	m := s.machine(t, node)
 	for _, g := range slices.DeleteFunc(s.Guests(), func(g fleet.Guest) bool { return g.Node != node }) {
-		for _, card := range g.Cards {
-			m.links = append(m.links, card.Tap)
+		for _, nic := range g.PrivateNICs {
+			m.links = append(m.links, nic.Tap)
 		}
 	}
 	since := time.Now()

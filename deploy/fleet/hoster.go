@@ -10,8 +10,8 @@ import (
 	"time"
 )
 
-// Card is a further network card of a light guest, on a private bridge of its customer.
-type Card struct {
+// PrivateNIC is a further NIC of a light guest, on a private bridge of its customer.
+type PrivateNIC struct {
 	Bridge  string `json:"bridge"`
 	Tap     string `json:"tap"`
 	MAC     string `json:"mac"`
@@ -39,10 +39,12 @@ const (
 func hosterGuests(prefix string, public subnet) []Guest {
 	nat := []string{"172.16.0.2", "fd00:16::2"}
 	guests := []Guest{
-		{VM: "142", Name: "alice-web", Owner: "alice", Node: "node-1", Cards: []Card{{Bridge: "alice0", Address: "192.168.0.10"}}},
-		{VM: "vm102", Name: "alice-db", Owner: "alice", Node: "node-1", Cards: []Card{{Bridge: "alice0", Address: "192.168.0.20"}}},
-		{VM: "443", Name: "bob-web", Owner: "bob", Node: "node-1", Cards: []Card{{Bridge: "bob0", Address: "192.168.0.10"}}},
-		{VM: "vm104", Name: "bob-db", Owner: "bob", Node: "node-2", Cards: []Card{{Bridge: "bob0", Address: "192.168.0.20"}}},
+		{VM: "142", Name: "alice-web", Owner: "alice", Node: "node-1", PrivateNICs: []PrivateNIC{{Bridge: "alice0", Address: "192.168.0.10"}}},
+		{VM: "vm102", Name: "alice-db", Owner: "alice", Node: "node-1",
+			PrivateNICs: []PrivateNIC{{Bridge: "alice0", Address: "192.168.0.20"}}},
+		{VM: "443", Name: "bob-web", Owner: "bob", Node: "node-1", PrivateNICs: []PrivateNIC{{Bridge: "bob0", Address: "192.168.0.10"}}},
+		{VM: "vm104", Name: "bob-db", Owner: "bob", Node: "node-2",
+			PrivateNICs: []PrivateNIC{{Bridge: "bob0", Address: "192.168.0.20"}}},
 		{VM: "vm105", Name: "carol-active", Owner: "carol", Node: "node-2", Declared: []string{FailoverAddress, RoutedNetwork4, RoutedNetwork6}},
 		{VM: "vm106", Name: "carol-standby", Owner: "carol", Node: "node-3", Declared: []string{FailoverAddress}},
 		{VM: "vm107", Name: "nat-a", Owner: "142", Node: "node-2", Bridge: natBridge, Addresses: nat},
@@ -57,8 +59,8 @@ func hosterGuests(prefix string, public subnet) []Guest {
 				g.Addresses = append(g.Addresses, a.String())
 			}
 		}
-		for j := range g.Cards {
-			g.Cards[j].Tap, g.Cards[j].MAC = fmt.Sprintf("tap%di%d", 100+k, j+1), guestMAC((j+1)<<8|k)
+		for j := range g.PrivateNICs {
+			g.PrivateNICs[j].Tap, g.PrivateNICs[j].MAC = fmt.Sprintf("tap%di%d", 100+k, j+1), guestMAC((j+1)<<8|k)
 		}
 	}
 	return guests
@@ -71,8 +73,8 @@ func (f *Fleet) connectHoster(ctx context.Context) error {
 		n := *s.node(g.Node)
 		var err error
 		switch {
-		case len(g.Cards) > 0:
-			err = addPrivateCards(ctx, g, n)
+		case len(g.PrivateNICs) > 0:
+			err = addPrivateNICs(ctx, g, n)
 		case g.Bridge != "":
 			err = putBehindNAT(ctx, g, n)
 		case g.DHCP:

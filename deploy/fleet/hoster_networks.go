@@ -22,9 +22,9 @@ func missingForHoster() (missing []string) {
 	return missing
 }
 
-// addPrivateCards connects a guest to the bridges of its customer. The node has no address on them.
-func addPrivateCards(ctx context.Context, g Guest, n Node) error {
-	for i, c := range g.Cards {
+// addPrivateNICs connects a guest to the bridges of its customer. The node has no address on them.
+func addPrivateNICs(ctx context.Context, g Guest, n Node) error {
+	for i, c := range g.PrivateNICs {
 		dev := fmt.Sprintf("eth%d", i+1)
 		var lines []string
 		if _, err := tool(ctx, "", "ip", "-n", n.Netns, "link", "show", c.Bridge); err != nil {

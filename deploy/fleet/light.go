@@ -31,7 +31,7 @@ func (f *Fleet) addLight(ctx context.Context, g Guest) error {
 			err = ip(ctx, n.Netns, routes(g)...)
 		}
 	} else {
-		err = addCard(ctx, g, n)
+		err = addNIC(ctx, g, n)
 	}
 	if err != nil {
 		return err
@@ -202,7 +202,7 @@ func (f *Fleet) Migrate(ctx context.Context, vm, node string, flags ...string) (
 		return Migration{}, err
 	case g.Node == node:
 		return Migration{}, fmt.Errorf("%s is on %s already", vm, node)
-	case g.Bridge != "" || len(g.Cards) > 0:
+	case g.Bridge != "" || len(g.PrivateNICs) > 0:
 		return Migration{}, fmt.Errorf("%s is on a bridge that %s does not have", vm, node)
 	case g.Routed && to.Segment == g.Segment && node != g.Home:
 		return Migration{}, fmt.Errorf("%s is routed by %s: it can migrate to another segment and back to there", vm, g.Home)

@@ -9,14 +9,14 @@ import (
 	"time"
 )
 
-// In a fleet with several segments, each light guest has a simulated network card. It is a hub in the guest's namespace, between eth0 and a
+// In a fleet with several segments, each light guest has a simulated NIC. It is a hub in the guest's namespace, between eth0 and a
 // cable, which is the guest's end of the tap on its node. As with libvirt, a migrating guest has a second tap at the destination before it
 // runs there. Then the hub is connected to the cable of that tap instead of the old one. If the tap itself moved, the guest would lose its
 // carrier. It would also send packets before the destination's agent could put the tap into the bridge of the guest's home segment.
 
-// card is the hub in the guest's namespace: a bridge with ageing time 0, which learns no addresses. Turning learning off for each port is
-// not enough, because a new port can learn an address before that command runs.
-const card = "card"
+// nicBridge is the hub in the guest's namespace: a bridge with ageing time 0, which learns no addresses. Turning learning off for each
+// port is not enough, because a new port can learn an address before that command runs.
+const nicBridge = "card"
 
 // cable returns the name of the guest's end of its tap on a node.
 func cable(n Node) string { return "to-" + n.Name }
@@ -25,16 +25,16 @@ func cable(n Node) string { return "to-" + n.Name }
 // guest's place.
 func mute(dev string) string { return "link set " + dev + " addrgenmode none arp off up" }
 
-// addToCard returns the command that makes a device a port of the card.
-func addToCard(dev string) string { return "link set " + dev + " master " + card }
+// addToNIC returns the command that makes a device a port of the NIC.
+func addToNIC(dev string) string { return "link set " + dev + " master " + nicBridge }
 
-func addCard(ctx context.Context, g Guest, n Node) error {
+func addNIC(ctx context.Context, g Guest, n Node) error {
 	lines := []string{
-		"link add " + card + " type bridge stp_state 0 forward_delay 0 mcast_snooping 0 ageing_time 0",
-		mute(card),
-		fmt.Sprintf("link add eth0 address %s type veth peer name %s0", g.MAC, card),
-		mute(card + "0"),
-		addToCard(card + "0"),
+		"link add " + nicBridge + " type bridge stp_state 0 forward_delay 0 mcast_snooping 0 ageing_time 0",
+		mute(nicBridge),
+		fmt.Sprintf("link add eth0 address %s type veth peer name %s0", g.MAC, nicBridge),
+		mute(nicBridge + "0"),
+		addToNIC(nicBridge + "0"),
 	}
 	if err := ip(ctx, g.Netns, lines...); err != nil {
 		return err
@@ -42,7 +42,7 @@ func addCard(ctx context.Context, g Guest, n Node) error {
 	if err := addTap(ctx, g, n); err != nil {
 		return err
 	}
-	return ip(ctx, g.Netns, addToCard(cable(n)))
+	return ip(ctx, g.Netns, addToNIC(cable(n)))
 }
 
 // addTap makes a guest's tap on a node, in br0 or with routes, as libvirt and its hooks do. It returns when the tap forwards packets.
@@ -128,7 +128,7 @@ const (
 	resumes = 800 * time.Millisecond
 )
 
-// exchange moves a guest by connecting its card to another tap. It replaces moveWire in fleets with several segments.
+// exchange moves a guest by connecting its NIC to another tap. It replaces moveWire in fleets with several segments.
 func (f *Fleet) exchange(ctx context.Context, g Guest, from, to Node) (detached, attached time.Time, err error) {
 	if err := addTap(ctx, g, to); err != nil {
 		return detached, attached, err
@@ -139,7 +139,7 @@ func (f *Fleet) exchange(ctx context.Context, g Guest, from, to Node) (detached,
 		_ = Until(ctx, resumes, time.Millisecond, func() error { return elsewhere(ctx, to.Netns, g) })
 	}
 	detached = time.Now()
-	if err := ip(ctx, g.Netns, "link set "+cable(from)+" nomaster", addToCard(cable(to))); err != nil {
+	if err := ip(ctx, g.Netns, "link set "+cable(from)+" nomaster", addToNIC(cable(to))); err != nil {
 		return detached, attached, err
 	}
 	ctx = context.WithoutCancel(ctx) // from here on the migration can't be undone

@@ -8,9 +8,9 @@ import (
 	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
-// During a migration, a frame that the guest sent on its old node can come back through its new tap. If the card learned the guest's MAC
+// During a migration, a frame that the guest sent on its old node can come back through its new tap. If the NIC learned the guest's MAC
 // address from this frame, it would drop all later frames for the guest.
-func TestACardDoesNotLearnFromItsGuestsOwnFrames(t *testing.T) {
+func TestANICDoesNotLearnFromItsGuestsOwnFrames(t *testing.T) {
 	testenv.NeedRoot(t)
 	node, guest := nstest.New(t), nstest.New(t)
 	n := Node{Name: "node-1", Netns: node.Name}
@@ -18,7 +18,7 @@ func TestACardDoesNotLearnFromItsGuestsOwnFrames(t *testing.T) {
 	if err := ip(t.Context(), n.Netns, append(bridge("br0", bridgeMAC(1)), "addr add 10.0.0.1/24 dev br0")...); err != nil {
 		t.Fatal(err)
 	}
-	if err := addCard(t.Context(), g, n); err != nil {
+	if err := addNIC(t.Context(), g, n); err != nil {
 		t.Fatal(err)
 	}
 	guest.IP("addr add 10.0.0.2/24 dev eth0")
@@ -31,8 +31,8 @@ func TestACardDoesNotLearnFromItsGuestsOwnFrames(t *testing.T) {
 	}
 
 	guest.IP("link set " + cable(n) + " nomaster")
-	guest.IP("link set " + cable(n) + " master " + card) // a new port learns addresses unless its bridge forbids it
-	node.IP("link add link br0 name eth0 type macvlan")  // rarp sends from eth0
+	guest.IP("link set " + cable(n) + " master " + nicBridge) // a new port learns addresses unless its bridge forbids it
+	node.IP("link add link br0 name eth0 type macvlan")       // rarp sends from eth0
 	node.IP("link set eth0 up")
 	if err := rarp(Guest{Netns: n.Netns, MAC: g.MAC}); err != nil {
 		t.Fatal(err)

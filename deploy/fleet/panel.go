@@ -29,7 +29,7 @@ func (f *Fleet) StartGuest(ctx context.Context, vm string) error {
 }
 
 // Reinstall deletes a guest, and makes a new VM with the same name and addresses. It has another id, and another MAC address on its first
-// card. Nobody tells Palisade that the two belong together.
+// NIC. Nobody tells Palisade that the two belong together.
 func (f *Fleet) Reinstall(ctx context.Context, vm string) (Guest, error) {
 	old, n, err := f.onItsNode(vm)
 	if err != nil {
@@ -70,7 +70,7 @@ func (f *Fleet) onItsNode(vm string) (Guest, Node, error) {
 // bridges returns the bridge of each of a guest's taps.
 func (g Guest) bridges() map[string]string {
 	all := map[string]string{g.Tap: cmp.Or(g.Bridge, "br0")}
-	for _, c := range g.Cards {
+	for _, c := range g.PrivateNICs {
 		all[c.Tap] = c.Bridge
 	}
 	return all

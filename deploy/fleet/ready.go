@@ -189,7 +189,7 @@ func (f *Fleet) Status() Status {
 	}
 	for _, g := range s.VMs {
 		gs := GuestStatus{VM: g.VM, Name: g.Name, Node: g.Node, Netns: g.Netns, Addresses: g.Addresses, Owner: g.Owner}
-		for _, c := range g.Cards {
+		for _, c := range g.PrivateNICs {
 			gs.More = append(gs.More, c.Address)
 		}
 		gs.More = append(gs.More, g.Declared...)

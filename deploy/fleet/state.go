@@ -59,11 +59,11 @@ type Guest struct {
 	Segment   int      `json:"segment,omitempty"` // number of the segment to which its addresses belong; a migration does not change it
 
 	// The following fields are set with the option Hoster.
-	Owner    string   `json:"owner,omitempty"`
-	Declared []string `json:"declared,omitempty"` // addresses and networks that the hypervisor does not know
-	Cards    []Card   `json:"cards,omitempty"`
-	Bridge   string   `json:"bridge,omitempty"` // of its first card, if that is behind the NAT of its node
-	DHCP     bool     `json:"dhcp,omitempty"`
+	Owner       string       `json:"owner,omitempty"`
+	Declared    []string     `json:"declared,omitempty"` // addresses and networks that the hypervisor does not know
+	PrivateNICs []PrivateNIC `json:"cards,omitempty"`
+	Bridge      string       `json:"bridge,omitempty"` // of its first NIC, if that is behind the NAT of its node
+	DHCP        bool         `json:"dhcp,omitempty"`
 }
 
 // state is the content of fleet.json. It is written before the things in it are made, so that Down finds everything even if Up was killed.

@@ -103,7 +103,7 @@ func inventoryEntry(g Guest, phase string) ([]byte, error) {
 		Addresses []string `json:"addresses"`
 	}
 	nics := []nic{{g.MAC, g.Tap, g.Addresses}}
-	for _, c := range g.Cards {
+	for _, c := range g.PrivateNICs {
 		nics = append(nics, nic{c.MAC, c.Tap, []string{c.Address}})
 	}
 	return json.Marshal(map[string]any{"id": g.VM, "name": g.Name, "kind": "netns", "phase": phase, "nics": nics})

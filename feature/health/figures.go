@@ -86,7 +86,7 @@ type Space struct {
 	Left  float64 `json:"left" doc:"Percent of the space that is left, or of the inodes if that is less"`
 }
 
-// NetworkCard is a physical network card.
+// NetworkCard is a physical NIC.
 type NetworkCard struct {
 	Name    string  `json:"name"`
 	Packets float64 `json:"packets" doc:"Packets a second, received and sent"`

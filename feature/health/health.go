@@ -1,4 +1,4 @@
-// Package health measures the node itself: cores, memory, disks, network cards and services. It reports a problem when a reading stays
+// Package health measures the node itself: cores, memory, disks, NICs and services. It reports a problem when a reading stays
 // beyond its threshold. Readings are kept on the node that took them, and GET /v1/health collects them from all nodes.
 package health
 

@@ -127,9 +127,9 @@ func latency(before *requests, d *disk) *float64 {
 	return new(round(mean.Seconds() * 1000))
 }
 
-// nicBetween returns the rates of a network card between two readings. It returns false if the counters were reset in between, for example
+// nicBetween returns the rates of a NIC between two readings. It returns false if the counters were reset in between, for example
 // because the driver was loaded again.
-func nicBetween(from, to card, seconds float64) (NetworkCard, bool) {
+func nicBetween(from, to nicCounters, seconds float64) (NetworkCard, bool) {
 	if to.packets < from.packets || to.dropped < from.dropped || to.errors < from.errors {
 		return NetworkCard{}, false
 	}

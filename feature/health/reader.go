@@ -18,7 +18,7 @@ type reading struct {
 	at        time.Time
 	cores     []cores.Time
 	backlogs  []cores.Backlog
-	nics      map[string]card
+	nics      map[string]nicCounters
 	disks     []disk
 	memory    *Memory
 	pressure  Pressure
@@ -26,10 +26,10 @@ type reading struct {
 	unknown   []Unknown
 }
 
-// card has the counters of a network card since it was set up.
-type card struct{ packets, dropped, errors uint64 }
+// nicCounters has the counters of a NIC since it was set up.
+type nicCounters struct{ packets, dropped, errors uint64 }
 
-// nicsEvery is the number of readings after which the network cards are listed again. Listing takes long on a node with many VMs.
+// nicsEvery is the number of readings after which the NICs are listed again. Listing takes long on a node with many VMs.
 const nicsEvery = 12
 
 // reader reads the kernel's files. It is not safe for concurrent use.
@@ -78,7 +78,7 @@ func (r *reader) Read() *reading {
 	note("backlog", err)
 	out.conntrack, err = r.conntrack()
 	note("conntrack", err)
-	out.nics, err = r.cards()
+	out.nics, err = r.readNICs()
 	note("NICs", err)
 	for _, f := range r.disks {
 		d, err := f.Look(r.sys)
@@ -106,8 +106,8 @@ func (r *reader) conntrack() (*Conntrack, error) {
 	return &Conntrack{Entries: entries, Max: limit}, nil
 }
 
-// cards reads the counters of all physical network cards.
-func (r *reader) cards() (map[string]card, error) {
+// readNICs reads the counters of all physical NICs.
+func (r *reader) readNICs() (map[string]nicCounters, error) {
 	dir := r.sys + "/class/net"
 	if r.readings%nicsEvery == 0 {
 		entries, err := os.ReadDir(dir)
@@ -116,16 +116,16 @@ func (r *reader) cards() (map[string]card, error) {
 		}
 		r.nics = nil
 		for _, e := range entries {
-			if feature.IsNetworkCard(filepath.Join(dir, e.Name())) {
+			if feature.IsPhysicalNIC(filepath.Join(dir, e.Name())) {
 				r.nics = append(r.nics, e.Name())
 			}
 		}
 	}
-	out := map[string]card{}
+	out := map[string]nicCounters{}
 	for _, name := range r.nics {
-		c, err := readCard(filepath.Join(dir, name, "statistics"))
+		c, err := readNIC(filepath.Join(dir, name, "statistics"))
 		if errors.Is(err, fs.ErrNotExist) {
-			continue // the card was removed or renamed
+			continue // the NIC was removed or renamed
 		}
 		if err != nil {
 			return nil, err
@@ -135,7 +135,7 @@ func (r *reader) cards() (map[string]card, error) {
 	return out, nil
 }
 
-func readCard(dir string) (c card, err error) {
+func readNIC(dir string) (c nicCounters, err error) {
 	for _, f := range []struct {
 		name string
 		into *uint64
@@ -145,7 +145,7 @@ func readCard(dir string) (c card, err error) {
 	} {
 		n, err := parse(filepath.Join(dir, f.name), parseNumber)
 		if err != nil {
-			return card{}, err
+			return nicCounters{}, err
 		}
 		*f.into += n
 	}

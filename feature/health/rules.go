@@ -124,7 +124,7 @@ func backlogDrops(f *Figures) (float64, string) {
 }
 
 func nicLoss(f *Figures) (worst float64, text string) {
-	// Frames of protocols that this node does not know count as dropped. On a quiet card, a few of them are a large share of all packets.
+	// Frames of protocols that this node does not know count as dropped. On a quiet NIC, a few of them are a large share of all packets.
 	const least = 100 // lost packets a second
 	for _, n := range f.NICs {
 		v := n.Lost

@@ -128,7 +128,7 @@ func (s *sampler) publish(ctx context.Context, n feature.Node) error {
 	return reconcile.Loop{Node: &n, Delay: loop.UntilTick(time.Minute), Reconcile: round}.Run(ctx)
 }
 
-// samples returns the figures as docs/monitoring.md describes them. For several cores, disks or cards, the figure is that of the worst
+// samples returns the figures as docs/monitoring.md describes them. For several cores, disks or NICs, the figure is that of the worst
 // one.
 func samples(node string, begin time.Time, f *Figures) *feature.Samples {
 	out := &feature.Samples{Kind: "health", Begin: begin, Length: time.Minute, Rows: []feature.Sample{{ID: node}}}

@@ -82,13 +82,13 @@ func TestTheLoadOfEachCore(t *testing.T) {
 	}
 }
 
-// TestCountersThatBeginAnew checks that a card whose driver was loaded again has no rates for a minute, and that counters of 32 bits may
+// TestCountersThatBeginAnew checks that a NIC whose driver was loaded again has no rates for a minute, and that counters of 32 bits may
 // wrap.
 func TestCountersThatBeginAnew(t *testing.T) {
 	at := time.Unix(1_700_000_000, 0)
-	earlier := &reading{at: at, nics: map[string]card{"eth0": {packets: 1000, dropped: 10}, "eth1": {packets: 1000}},
+	earlier := &reading{at: at, nics: map[string]nicCounters{"eth0": {packets: 1000, dropped: 10}, "eth1": {packets: 1000}},
 		backlogs: []cores.Backlog{{Processed: 1<<32 - 1}}}
-	later := &reading{at: at.Add(10 * time.Second), nics: map[string]card{"eth0": {packets: 5}, "eth1": {packets: 1980, dropped: 20},
+	later := &reading{at: at.Add(10 * time.Second), nics: map[string]nicCounters{"eth0": {packets: 5}, "eth1": {packets: 1980, dropped: 20},
 		"eth2": {packets: 9}}, backlogs: []cores.Backlog{{Processed: 99}}}
 	f := between(earlier, later)
 	if len(f.NICs) != 1 || f.NICs[0] != (NetworkCard{Name: "eth1", Packets: 98, Dropped: 2, Lost: 2}) {

@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/internal/util/series"
 )
 
-// Uplink is the traffic of a network card or bond that connects a node to its network.
+// Uplink is the traffic of a NIC or bond that connects a node to its network.
 type Uplink struct {
 	Name    string  `json:"name" doc:"Of the interface"`
 	In      Rates   `json:"in" doc:"To the node and its VMs, each second, in the last step"`
@@ -27,8 +27,8 @@ type Uplink struct {
 
 // uplinks keeps the traffic of a node's uplinks for two minutes. It is safe for concurrent use.
 type uplinks struct {
-	limit   int64                                // Mbit/s that each carries at most; 0: the speed of the card
-	speed   func(name string) float64            // of a card, in bytes a second; 0 if unknown
+	limit   int64                                // Mbit/s that each carries at most; 0: the speed of the NIC
+	speed   func(name string) float64            // of a NIC, in bytes a second; 0 if unknown
 	busiest func(in bool) (name string, b Rates) // the VM with the most traffic
 
 	mu    sync.Mutex
@@ -48,11 +48,11 @@ type uplinkSample struct {
 }
 
 func newUplinks(limit int64) *uplinks {
-	return &uplinks{limit: limit, speed: cardSpeed, busiest: func(bool) (string, Rates) { return "", Rates{} }, known: map[string]*uplink{}}
+	return &uplinks{limit: limit, speed: nicSpeed, busiest: func(bool) (string, Rates) { return "", Rates{} }, known: map[string]*uplink{}}
 }
 
-// cardSpeed returns the speed of a card in bytes a second, or 0 if it is unknown, as in many virtual machines.
-func cardSpeed(name string) float64 {
+// nicSpeed returns the speed of a NIC in bytes a second, or 0 if it is unknown, as in many virtual machines.
+func nicSpeed(name string) float64 {
 	text, err := os.ReadFile("/sys/class/net/" + name + "/speed")
 	if err != nil {
 		return 0

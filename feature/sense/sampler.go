@@ -118,9 +118,9 @@ func (s *sampler) Run(ctx context.Context, n *feature.Node, m counterReader) err
 		}
 		now, err := read(s.layout)
 		if err == nil && stepped {
-			var cards map[string]uplinkReading
-			if cards, err = m.Uplinks(at, s.layout.spots); err == nil {
-				s.uplinks.take(stepOf(at), cards)
+			var nics map[string]uplinkReading
+			if nics, err = m.Uplinks(at, s.layout.spots); err == nil {
+				s.uplinks.take(stepOf(at), nics)
 			}
 		}
 		if err == nil && now != nil {
@@ -274,15 +274,15 @@ func (s *sampler) take(end time.Time, now *readings) {
 
 // Top answers a topQuery.
 func (s *sampler) Top(_ context.Context, q topQuery) *topAnswer {
-	var cards []Uplink
+	var nics []Uplink
 	if q.VM == "" {
 		// Now locks uplinks.mu, so it must not be called while s.mu is locked: uplinks.Problem locks uplinks.mu first and then s.mu, and each
 		// would wait for the other.
-		cards = s.uplinks.Now()
+		nics = s.uplinks.Now()
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	out := &topAnswer{End: s.end, All: len(s.known), Blind: s.blind, Partly: map[string]bool{}, Uplinks: cards}
+	out := &topAnswer{End: s.end, All: len(s.known), Blind: s.blind, Partly: map[string]bool{}, Uplinks: nics}
 	for id := range s.blind {
 		if s.known[id] != nil {
 			out.Partly[id] = true

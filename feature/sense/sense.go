@@ -25,8 +25,8 @@ type Config struct {
 	Counters string `toml:"counters"`
 	// EvidenceMaxBytes limits the packets of incidents that this node keeps, 0: none.
 	EvidenceMaxBytes int64 `toml:"evidence_max_bytes"`
-	// UplinkMbit is how much each uplink can carry, in Mbit/s, if that is less than the speed of its card, or if that speed is unknown. 0: the
-	// speed of the card.
+	// UplinkMbit is how much each uplink can carry, in Mbit/s, if that is less than the speed of its NIC, or if that speed is unknown. 0: the
+	// speed of the NIC.
 	UplinkMbit int64 `toml:"uplink_mbit"`
 }
 

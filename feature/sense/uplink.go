@@ -74,7 +74,7 @@ func (m *meter) findUplinks(guests map[string]detect.Spot) error {
 	return nil
 }
 
-// dropUplink stops counting an interface as an uplink. A node without cards takes a guest's veth for one until the guest is reported.
+// dropUplink stops counting an interface as an uplink. A node without NICs takes a guest's veth for one until the guest is reported.
 func (m *meter) dropUplink(index int) {
 	for name, uplink := range m.uplinks {
 		if uplink == index {
@@ -99,8 +99,8 @@ func routed() (indexes []int) {
 	return indexes
 }
 
-// uplinksOf returns the network cards and bonds below the bridges of VMs, below their macvtaps, and below the interfaces of the default
-// routes. own has the VMs' interfaces. In a container, where there are no cards, these are veths whose other end is outside.
+// uplinksOf returns the NICs and bonds below the bridges of VMs, below their macvtaps, and below the interfaces of the default
+// routes. own has the VMs' interfaces. In a container, where there are no NICs, these are veths whose other end is outside.
 func uplinksOf(links []netlink.Link, own map[string]bool, routed []int) []netlink.Link {
 	byIndex, ports := map[int]netlink.Link{}, map[int][]int{}
 	var switches []int // ports of Open vSwitch belong to one interface, whatever bridge they are on
@@ -119,7 +119,7 @@ func uplinksOf(links []netlink.Link, own map[string]bool, routed []int) []netlin
 			}
 		}
 	}
-	var cards, cables []netlink.Link
+	var nics, cables []netlink.Link
 	for seen := map[int]bool{0: true}; len(todo) > 0; {
 		index := todo[0]
 		todo = todo[1:]
@@ -138,10 +138,10 @@ func uplinksOf(links []netlink.Link, own map[string]bool, routed []int) []netlin
 		case "vlan", "macvlan", "ipvlan":
 			todo = append(todo, a.ParentIndex)
 		case "bond", "team":
-			cards = append(cards, l)
+			nics = append(nics, l)
 		case "device":
 			if a.Flags&net.FlagLoopback == 0 {
-				cards = append(cards, l)
+				nics = append(nics, l)
 			}
 		case "veth":
 			if peer, here := byIndex[a.ParentIndex]; here && a.NetNsID < 0 && peer.Attrs().ParentIndex == index {
@@ -151,8 +151,8 @@ func uplinksOf(links []netlink.Link, own map[string]bool, routed []int) []netlin
 			}
 		}
 	}
-	if len(cards) == 0 {
+	if len(nics) == 0 {
 		return cables
 	}
-	return cards
+	return nics
 }

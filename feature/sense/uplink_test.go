@@ -49,7 +49,7 @@ func TestUplinks(t *testing.T) {
 		name, want string
 		build      func(l *links) (routed []int)
 	}{
-		{"a card in the bridge of guests, and another one for the default route", "eno1 eno2", func(l *links) []int {
+		{"a NIC in the bridge of guests, and another one for the default route", "eno1 eno2", func(l *links) []int {
 			l.add("device", "lo", func(a *netlink.LinkAttrs) { a.Flags = net.FlagLoopback })
 			br := l.add("bridge", "br0", nil)
 			l.add("tuntap", "guest", under(br))
@@ -141,7 +141,7 @@ func TestAFullUplinkIsAProblem(t *testing.T) {
 	}
 }
 
-// A node without cards takes a veth on the guests' bridge for an uplink until the veth's guest is reported.
+// A node without NICs takes a veth on the guests' bridge for an uplink until the veth's guest is reported.
 func TestAGuestThatWasTakenForAnUplinkIsCounted(t *testing.T) {
 	if !ownNetwork(t) {
 		return

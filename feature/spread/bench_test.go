@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-// BenchmarkSpread measures how long the core that takes a card's interrupts is busy with a packet, while it also has other work. The work
+// BenchmarkSpread measures how long the core that takes a NIC's interrupts is busy with a packet, while it also has other work. The work
 // of the driver, which the sender does here, is not counted, because no mode moves it to another core. The modes take turns, so that other
 // load on the machine affects all of them alike.
 func BenchmarkSpread(b *testing.B) {

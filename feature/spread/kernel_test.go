@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
-// TestPacketsAreSpread sends packets to a guest through a card with one queue, whose interrupt core 0 takes. It counts how many each core
+// TestPacketsAreSpread sends packets to a guest through a NIC with one queue, whose interrupt core 0 takes. It counts how many each core
 // has processed.
 func TestPacketsAreSpread(t *testing.T) {
 	if runtime.NumCPU() < 2 {
@@ -57,13 +57,13 @@ func TestPacketsAreSpread(t *testing.T) {
 	}
 }
 
-// testNode is a node in a namespace. Its network card, which has one receive queue, and a guest are on a bridge.
+// testNode is a node in a namespace. Its NIC, which has one receive queue, and a guest are on a bridge.
 type testNode struct {
 	*steerer
 	t       testing.TB
 	ns      nstest.NS
-	wire    int // sends to the card
-	nowhere int // sends to a card that is down
+	wire    int // sends to the NIC
+	nowhere int // sends to a NIC that is down
 }
 
 func newTestNode(t testing.TB) *testNode {
@@ -160,7 +160,7 @@ func (n *testNode) listen() (byCore []int) {
 	return byCore
 }
 
-// poll is the number of packets that the card hands to the kernel at once, as drivers do.
+// poll is the number of packets that the NIC hands to the kernel at once, as drivers do.
 const poll = 64
 
 // send sends packets from core 0, in the given number of polls with a flow each. It returns the time that core 0 spent.

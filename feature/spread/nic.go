@@ -13,24 +13,24 @@ import (
 	"github.com/palisade/palisade/internal/linux/cores"
 )
 
-// card is a network interface with receive queues.
-type card struct {
+// nic is a network interface with receive queues.
+type nic struct {
 	name   string
-	near   []int   // cores that packets can be spread over: those on the card's NUMA node, without isolated ones
+	near   []int   // cores that packets can be spread over: those on the NIC's NUMA node, without isolated ones
 	queues []queue // sorted by name
 }
 
 // queue is a receive queue.
 type queue struct {
 	id  string // for example "eth0/rx-0"
-	set []int  // cores that its packets are spread over; none: the core that takes the card's interrupt does everything
+	set []int  // cores that its packets are spread over; none: the core that takes the NIC's interrupt does everything
 }
 
 // sysfs reads and changes network interfaces below the directory where sysfs is mounted.
 type sysfs string
 
-// Cards returns all physical network cards and the named interfaces.
-func (s sysfs) Cards(named []string) ([]card, error) {
+// NICs returns all physical NICs and the named interfaces.
+func (s sysfs) NICs(named []string) ([]nic, error) {
 	entries, err := os.ReadDir(s.path("class/net"))
 	if err != nil {
 		return nil, err
@@ -39,12 +39,12 @@ func (s sysfs) Cards(named []string) ([]card, error) {
 	if err != nil {
 		return nil, err
 	}
-	var out []card
+	var out []nic
 	for _, e := range entries {
-		if !feature.IsNetworkCard(s.path("class/net", e.Name())) && !slices.Contains(named, e.Name()) {
+		if !feature.IsPhysicalNIC(s.path("class/net", e.Name())) && !slices.Contains(named, e.Name()) {
 			continue
 		}
-		c, err := s.card(e.Name(), usable)
+		c, err := s.nic(e.Name(), usable)
 		if errors.Is(err, fs.ErrNotExist) {
 			continue // it was removed or renamed meanwhile
 		}
@@ -56,8 +56,8 @@ func (s sysfs) Cards(named []string) ([]card, error) {
 	return out, nil
 }
 
-func (s sysfs) card(name string, usable []int) (card, error) {
-	c := card{name: name, near: usable}
+func (s sysfs) nic(name string, usable []int) (nic, error) {
+	c := nic{name: name, near: usable}
 	if local, err := s.list("class/net", name, "device/local_cpulist"); err == nil { // virtual devices have none
 		if both := without(usable, without(usable, local)); len(both) > 0 {
 			c.near = both
@@ -65,12 +65,12 @@ func (s sysfs) card(name string, usable []int) (card, error) {
 	}
 	paths, err := filepath.Glob(s.path("class/net", name, "queues/rx-*"))
 	if err != nil {
-		return card{}, err
+		return nic{}, err
 	}
 	for _, p := range paths {
 		q := queue{id: name + "/" + filepath.Base(p)}
 		if q.set, err = s.Set(q.id); err != nil {
-			return card{}, err
+			return nic{}, err
 		}
 		c.queues = append(c.queues, q)
 	}

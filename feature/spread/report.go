@@ -44,9 +44,9 @@ func (s *steerer) Answer(context.Context, struct{}) *Report {
 	return &out
 }
 
-// show describes a card. The queues of a card usually have the same cores; if another program has given them different cores, show returns
+// show describes a NIC. The queues of a NIC usually have the same cores; if another program has given them different cores, show returns
 // the cores of the first queue that has any.
-func (s *steerer) show(c *card) CardCores {
+func (s *steerer) show(c *nic) CardCores {
 	out := CardCores{Name: c.name, Queues: len(c.queues), Mode: off}
 	for _, q := range c.queues {
 		if len(q.set) == 0 {

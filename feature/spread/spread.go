@@ -1,4 +1,4 @@
-// Package spread lets all cores of a node process the packets of network cards that have fewer receive queues than there are cores.
+// Package spread lets all cores of a node process the packets of NICs that have fewer receive queues than there are cores.
 package spread
 
 import (
@@ -24,7 +24,7 @@ const (
 type Config struct {
 	// Mode is "off", "hash" or "load"; see docs/guides/nodes.md.
 	Mode string `toml:"mode"`
-	// Interfaces whose packets are spread. Empty: physical network cards with fewer receive queues than cores.
+	// Interfaces whose packets are spread. Empty: physical NICs with fewer receive queues than cores.
 	Interfaces []string `toml:"interfaces"`
 }
 
@@ -41,8 +41,8 @@ func (c *Config) Validate() error {
 	return nil
 }
 
-// spreads reports whether the packets of a card are to be spread.
-func (c *Config) spreads(of *card) bool {
+// spreads reports whether the packets of a NIC are to be spread.
+func (c *Config) spreads(of *nic) bool {
 	switch {
 	case c.Mode == off:
 		return false

@@ -28,7 +28,7 @@ const (
 // node is the name under which problems of the whole machine are reported, in place of an interface.
 const node = "this node"
 
-// steerer tells the kernel which cores process the packets of network cards.
+// steerer tells the kernel which cores process the packets of NICs.
 type steerer struct {
 	cfg    *Config
 	log    *slog.Logger
@@ -58,15 +58,15 @@ func (s *steerer) Run(ctx context.Context, n *feature.Node) error {
 	return reconcile.Loop{Node: n, Every: step, Reconcile: round}.Run(ctx)
 }
 
-// steer sets the masks of all cards as the config wants them.
+// steer sets the masks of all NICs as the config wants them.
 func (s *steerer) steer() {
 	failed, shown := map[string]error{}, []CardCores{}
-	cards, err := s.sys.Cards(s.cfg.Interfaces)
+	nics, err := s.sys.NICs(s.cfg.Interfaces)
 	if err != nil {
 		failed[node] = err
 	}
 	wanted, found := map[string]bool{}, map[string]bool{}
-	for _, c := range cards {
+	for _, c := range nics {
 		found[c.name] = true
 		for i, q := range c.queues {
 			if !s.cfg.spreads(&c) {
@@ -99,8 +99,8 @@ func (s *steerer) steer() {
 	s.failed, s.report.Interfaces = failed, shown
 }
 
-// want returns the cores that should process the packets of a card. now are the present ones.
-func (s *steerer) want(c *card, now []int) []int {
+// want returns the cores that should process the packets of a NIC. now are the present ones.
+func (s *steerer) want(c *nic, now []int) []int {
 	if s.cfg.Mode != byLoad {
 		return c.near
 	}

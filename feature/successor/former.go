@@ -57,15 +57,15 @@ func newFormer(previous, vm *fsm.VM) former {
 		}
 		return f
 	}
-	f.MACs, f.Addresses = cards(previous)
+	f.MACs, f.Addresses = nics(previous)
 	f.Addresses = f.Addresses[:min(len(f.Addresses), maxFormerAddresses)]
 	return f
 }
 
-// cards returns the MAC addresses of a VM, and the IP addresses of its interfaces. Hinted addresses do not count, because a customer
+// nics returns the MAC addresses of a VM, and the IP addresses of its interfaces. Hinted addresses do not count, because a customer
 // could use them to make his VM look like another one. While a VM is stopped, they look like addresses of an interface without a MAC
 // address. So such an interface only counts if the VM has no MAC address at all, like a container.
-func cards(vm *fsm.VM) (macs []string, addresses []netip.Prefix) {
+func nics(vm *fsm.VM) (macs []string, addresses []netip.Prefix) {
 	for _, n := range vm.NICs {
 		if n.MAC != (fsm.MAC{}) {
 			macs = append(macs, n.MAC.String())
@@ -100,7 +100,7 @@ func traits(name string, macs []string, addresses ...[]netip.Prefix) (all []trai
 
 // traitsOf returns the traits of a VM that exists.
 func traitsOf(vm *fsm.VM) []trait {
-	macs, addresses := cards(vm)
+	macs, addresses := nics(vm)
 	return traits(vm.Name, macs, addresses, vm.Declared)
 }
 

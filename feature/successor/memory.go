@@ -87,7 +87,7 @@ func (m *memory) note(previous, current *fsm.VM, at time.Time) bool {
 	case current.OriginalID != "" && previous == nil:
 		m.departed[current.ID] = departure{at: at}
 	case isThere(current) && !isThere(previous):
-		if sameCard(m.departed[current.ID].vm, current) {
+		if sameNIC(m.departed[current.ID].vm, current) {
 			return true // it has come back, for example on another node
 		}
 		m.arrived[current.ID] = at // also if a hypervisor has given the id of a deleted VM to a new one
@@ -116,8 +116,8 @@ func (m *memory) read(view *fsm.View) {
 	}
 }
 
-// sameCard reports whether a VM has one of the MAC addresses that it had before. previous may be nil.
-func sameCard(previous, current *fsm.VM) bool {
+// sameNIC reports whether a VM has one of the MAC addresses that it had before. previous may be nil.
+func sameNIC(previous, current *fsm.VM) bool {
 	return previous != nil && slices.ContainsFunc(current.NICs, func(n fsm.NIC) bool {
 		return n.MAC != (fsm.MAC{}) && slices.ContainsFunc(previous.NICs, func(before fsm.NIC) bool { return before.MAC == n.MAC })
 	})

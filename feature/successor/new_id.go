@@ -26,7 +26,7 @@ func withSameMAC(view *fsm.View, vm *fsm.VM) (others []*fsm.VM) {
 			sharing = append(sharing, other)
 		}
 		for _, other := range sharing {
-			if other.ID != vm.ID && sameCard(other, vm) && !slices.Contains(others, other) {
+			if other.ID != vm.ID && sameNIC(other, vm) && !slices.Contains(others, other) {
 				others = append(others, other)
 			}
 		}

@@ -171,7 +171,7 @@ func mayBeRestored(vm *fsm.VM, f former) bool {
 	if vm.Predecessor != nil && vm.Predecessor.Fingerprint != vm.Fingerprint {
 		return false
 	}
-	macs, _ := cards(vm)
+	macs, _ := nics(vm)
 	return len(macs) == 0 || len(f.MACs) == 0 || slices.ContainsFunc(macs, func(mac string) bool { return slices.Contains(f.MACs, mac) })
 }
 

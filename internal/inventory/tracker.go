@@ -51,9 +51,9 @@ func (t *Tracker) List(seen []Seen, reset bool) (Report, bool, error) {
 	}
 	reset = reset || !t.begun
 	before := make(map[string]fsm.Phase, len(t.reported))
-	cards := make(map[string][]fsm.NIC, len(t.reported))
+	nics := make(map[string][]fsm.NIC, len(t.reported))
 	for _, v := range t.reported {
-		before[v.ID], cards[v.ID] = v.Phase, v.NICs
+		before[v.ID], nics[v.ID] = v.Phase, v.NICs
 	}
 	vms := make([]VM, 0, len(seen))
 	moving := make(map[string]bool)
@@ -66,7 +66,7 @@ func (t *Tracker) List(seen []Seen, reset bool) (Report, bool, error) {
 				s.Phase = fsm.PhaseStopped
 			}
 			if len(s.NICs) == 0 { // the hypervisor can't read its configuration
-				s.NICs = cards[s.ID]
+				s.NICs = nics[s.ID]
 			}
 			moving[s.ID] = s.Here()
 		case s.Moving && !reset && before[s.ID] != fsm.PhaseRunning:

@@ -110,9 +110,9 @@ func TestTrackerRefusesWhatItCantTrust(t *testing.T) {
 	}
 }
 
-// TestAnUnclearVMKeepsItsCards: if the hypervisor can't read the configuration of a VM, the VM may still run. So it keeps the NICs of the
+// TestAnUnclearVMKeepsItsNICs: if the hypervisor can't read the configuration of a VM, the VM may still run. So it keeps the NICs of the
 // last report.
-func TestAnUnclearVMKeepsItsCards(t *testing.T) {
+func TestAnUnclearVMKeepsItsNICs(t *testing.T) {
 	var tracker Tracker
 	vm := VM{ID: "a", Phase: fsm.PhaseRunning, NICs: []fsm.NIC{{Tap: "tap0"}}}
 	if _, _, err := tracker.List([]Seen{{VM: vm}}, false); err != nil {

@@ -25,7 +25,7 @@ type costNode struct {
 	*fleet.Fleet
 	outside      string // network namespace of the outside host
 	fds          []int  // open sockets
-	vhost        vhost  // has no cards while the guests are behind veths
+	vhost        vhost  // has no NICs while the guests are behind veths
 	usesIPTables bool
 	monitor      *fastNetMon // nil if none runs
 	cost         []float64   // of a packet on each of costPaths, as last measured

@@ -10,14 +10,14 @@ import (
 )
 
 // vhost does the work of the kernel's vhost-net: it moves frames with their virtio headers between a VM's tap on the node and the guest.
-// The guest is a network namespace, whose card is a second tap.
+// The guest is a network namespace, whose NIC is a second tap.
 type vhost struct {
-	cards    []tapPair
+	nics     []tapPair
 	buffers  [batchSize][1<<16 + 256]byte // the largest segment, with its headers
 	nodeTime time.Duration                // CPU time of the calls on the node's taps: copying, bridging and filtering
 }
 
-// tapPair has the file descriptors of both ends of a card.
+// tapPair has the file descriptors of both ends of a NIC.
 type tapPair struct{ node, guest int }
 
 func openTap(netns, name string) (int, error) {
@@ -49,14 +49,14 @@ func (n *costNode) useTap(ctx context.Context, guest int) (err error) {
 	if _, err := n.Exec(ctx, costHost, "ip", "link", "del", g.Tap); err != nil {
 		return err
 	}
-	var card tapPair
-	if card.node, err = openTap(n.Nodes()[0].Netns, g.Tap); err != nil {
+	var nic tapPair
+	if nic.node, err = openTap(n.Nodes()[0].Netns, g.Tap); err != nil {
 		return err
 	}
-	if card.guest, err = openTap(g.Netns, "eth0"); err != nil {
-		return errors.Join(err, unix.Close(card.node))
+	if nic.guest, err = openTap(g.Netns, "eth0"); err != nil {
+		return errors.Join(err, unix.Close(nic.node))
 	}
-	n.vhost.cards = append(n.vhost.cards, card)
+	n.vhost.nics = append(n.vhost.nics, nic)
 	const onNode = `tc qdisc replace dev $0 root noqueue; ip link set $0 addrgenmode none; ip link set $0 master br0 up`
 	if _, err := n.Exec(ctx, costHost, "sh", "-ec", onNode, g.Tap); err != nil {
 		return err
@@ -66,23 +66,23 @@ func (n *costNode) useTap(ctx context.Context, guest int) (err error) {
 }
 
 func (v *vhost) close() (err error) {
-	for _, card := range v.cards {
-		err = errors.Join(err, unix.Close(card.node), unix.Close(card.guest))
+	for _, nic := range v.nics {
+		err = errors.Join(err, unix.Close(nic.node), unix.Close(nic.guest))
 	}
 	return err
 }
 
 // forward moves a batch of frames from each guest to the node, and then from the node to each guest.
 func (v *vhost) forward() error {
-	for _, card := range v.cards {
-		_, writing, err := v.move(card.guest, card.node)
+	for _, nic := range v.nics {
+		_, writing, err := v.move(nic.guest, nic.node)
 		if err != nil {
 			return err
 		}
 		v.nodeTime += writing
 	}
-	for _, card := range v.cards {
-		reading, _, err := v.move(card.node, card.guest)
+	for _, nic := range v.nics {
+		reading, _, err := v.move(nic.node, nic.guest)
 		if err != nil {
 			return err
 		}

@@ -48,8 +48,8 @@ func (s *site) awaitProblem(t *testing.T, node, text string, want bool) {
 	})
 }
 
-// TestSlowTheHomeBelongsToTheCard: a VM keeps its home through stops and reinstallations, until an admin ends it.
-func TestSlowTheHomeBelongsToTheCard(t *testing.T) {
+// TestSlowTheHomeBelongsToTheNIC: a VM keeps its home through stops and reinstallations, until an admin ends it.
+func TestSlowTheHomeBelongsToTheNIC(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, "")
 	for _, node := range nodes {

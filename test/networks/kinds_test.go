@@ -135,12 +135,12 @@ func (s *site) intoVLAN(vlan int) plug {
 	}
 }
 
-// cable gives a node another card, which is connected to a bridge of the router. It returns the name of the port there.
-func (s *site) cable(t *testing.T, node, card, bridge string) string {
+// cable gives a node another NIC, which is connected to a bridge of the router. It returns the name of the port there.
+func (s *site) cable(t *testing.T, node, nic, bridge string) string {
 	t.Helper()
-	port := card + "-" + node
-	ip(t, s.router, fmt.Sprintf("link add %s up master %s type veth peer name %s netns %s", port, bridge, card, s.ns(node)))
-	ip(t, s.ns(node), "link set "+card+" up")
+	port := nic + "-" + node
+	ip(t, s.router, fmt.Sprintf("link add %s up master %s type veth peer name %s netns %s", port, bridge, nic, s.ns(node)))
+	ip(t, s.ns(node), "link set "+nic+" up")
 	return port
 }
 

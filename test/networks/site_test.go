@@ -154,7 +154,7 @@ func (s *site) into(bridge string) plug {
 	}
 }
 
-// vm is a network namespace. Its card is a hub with a cable to its tap on each node where it has one, so that it can have two at a time.
+// vm is a network namespace. Its NIC is a hub with a cable to its tap on each node where it has one, so that it can have two at a time.
 type vm struct {
 	site             *site
 	id, ns, mac, tap string

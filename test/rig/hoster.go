@@ -41,9 +41,9 @@ func (r *Rig) Paths(t testing.TB, owner string) (paths []Path) {
 			both("the routed /28", outside4, at(netip.MustParsePrefix(fleet.RoutedNetwork4).Addr().Next()), g.Name)
 			both("the routed /64", outside6, at(netip.MustParsePrefix(fleet.RoutedNetwork6).Addr().Next()), g.Name)
 		}
-		if len(g.Cards) > 0 && i > 0 {
-			first := probe.End{Netns: own[0].Netns, Addr: netip.MustParseAddr(own[0].Cards[0].Address)}
-			both(owner+"'s private network", first, at(netip.MustParseAddr(g.Cards[0].Address)), own[0].Name, g.Name)
+		if len(g.PrivateNICs) > 0 && i > 0 {
+			first := probe.End{Netns: own[0].Netns, Addr: netip.MustParseAddr(own[0].PrivateNICs[0].Address)}
+			both(owner+"'s private network", first, at(netip.MustParseAddr(g.PrivateNICs[0].Address)), own[0].Name, g.Name)
 		}
 	}
 	return paths

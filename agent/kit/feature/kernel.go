@@ -59,9 +59,9 @@ type Connections interface {
 	Delete(ctx context.Context, of []netip.Prefix) error
 }
 
-// IsNetworkCard reports whether an interface, given by its path below /sys/class/net, is a physical card of the host. Bridges, taps and
-// bonds have no device, and virtual functions of a card are for guests.
-func IsNetworkCard(path string) bool {
+// IsPhysicalNIC reports whether an interface, given by its path below /sys/class/net, is a physical NIC of the host. Bridges, taps and
+// bonds have no device, and virtual functions of a NIC are for guests.
+func IsPhysicalNIC(path string) bool {
 	_, device := os.Stat(filepath.Join(path, "device"))
 	_, function := os.Stat(filepath.Join(path, "device/physfn"))
 	return device == nil && function != nil

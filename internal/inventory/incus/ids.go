@@ -147,8 +147,8 @@ func (k knownVMs) copiedOrMigrated(in *instance) bool {
 }
 
 func (in *instance) hasTapOf(vm *fsm.VM) bool {
-	for card := range in.Devices {
-		if slices.ContainsFunc(vm.NICs, func(nic fsm.NIC) bool { return nic.Tap != "" && nic.Tap == in.tap(card) }) {
+	for nicName := range in.Devices {
+		if slices.ContainsFunc(vm.NICs, func(nic fsm.NIC) bool { return nic.Tap != "" && nic.Tap == in.tap(nicName) }) {
 			return true
 		}
 	}

@@ -32,11 +32,11 @@ func container(text string) instance {
 
 func TestIDsOwnersAndTaps(t *testing.T) {
 	inA := container("a web Running t1")
-	cards, _ := inA.nics(nil)
+	nics, _ := inA.nics(nil)
 	ofB := fsm.VM{ID: testUUID, Name: "web", Owner: "b"}
-	scripted := fsm.VM{ID: "incus-a-web", Name: "web", NICs: cards}
-	onTap := fsm.VM{ID: testUUID, Name: "web", Owner: "a", NICs: cards}
-	moved := func(owner string) fsm.VM { return fsm.VM{ID: "incus-a-web", Name: "web", Owner: owner, NICs: cards} }
+	scripted := fsm.VM{ID: "incus-a-web", Name: "web", NICs: nics}
+	onTap := fsm.VM{ID: testUUID, Name: "web", Owner: "a", NICs: nics}
+	moved := func(owner string) fsm.VM { return fsm.VM{ID: "incus-a-web", Name: "web", Owner: owner, NICs: nics} }
 	for _, c := range []struct {
 		name      string
 		known     fsm.VM

@@ -84,15 +84,15 @@ func (in *instance) owner() string {
 	return in.Project
 }
 
-func (in *instance) tap(card string) string {
-	fixed, actual := in.Devices[card].HostName, in.Config["volatile."+card+".host_name"]
+func (in *instance) tap(nicName string) string {
+	fixed, actual := in.Devices[nicName].HostName, in.Config["volatile."+nicName+".host_name"]
 	if in.Status == statusStopped {
 		return cmp.Or(fixed, actual)
 	}
 	return cmp.Or(actual, fixed)
 }
 
-// nics returns the network cards, and what could not be read. tapUsers counts the cards on this node by the name of their tap.
+// nics returns the NICs, and what could not be read. tapUsers counts the NICs on this node by the name of their tap.
 func (in *instance) nics(tapUsers map[string]int) (nics []fsm.NIC, odd []string) {
 	if in.registered != nil {
 		return in.registered.NICs, nil
@@ -103,8 +103,8 @@ func (in *instance) nics(tapUsers map[string]int) (nics []fsm.NIC, odd []string)
 		}
 		return err == nil
 	}
-	for _, card := range slices.Sorted(maps.Keys(in.Devices)) {
-		d := in.Devices[card]
+	for _, nicName := range slices.Sorted(maps.Keys(in.Devices)) {
+		d := in.Devices[nicName]
 		if d.Type != "nic" {
 			continue
 		}
@@ -112,12 +112,12 @@ func (in *instance) nics(tapUsers map[string]int) (nics []fsm.NIC, odd []string)
 		if d.Network != "" {
 			nic.ManagedBy = platform.Incus
 		}
-		if text := cmp.Or(d.MAC, in.Config["volatile."+card+".hwaddr"]); text != "" {
+		if text := cmp.Or(d.MAC, in.Config["volatile."+nicName+".hwaddr"]); text != "" {
 			if mac, err := fsm.ParseMAC(text); valid(err) {
 				nic.MAC = mac
 			}
 		}
-		switch tap := in.tap(card); {
+		switch tap := in.tap(nicName); {
 		case d.NICType == "physical", d.NICType == "sriov":
 			nic.Network = fsm.NetworkHostdev
 		case in.Type == "container" && (d.NICType == "macvlan" || d.NICType == "ipvlan"): // the interface moves into the container
@@ -155,15 +155,15 @@ func (in *instance) seen(known *fsm.VM) inventory.Seen {
 	return inventory.Seen{VM: vm, Unclear: in.Status == statusError}
 }
 
-// listing turns this node's instances into VMs. Copies in one project are one VM with the cards of all that run, so that a copy of a
+// listing turns this node's instances into VMs. Copies in one project are one VM with the NICs of all that run, so that a copy of a
 // blocked instance is blocked, too.
 func listing(local []instance, known knownVMs) (l poll.Listing) {
 	tapUsers, copies := map[string]int{}, map[string][]instance{}
 	for _, in := range local {
 		key := in.id + "/" + in.Project
 		copies[key] = append(copies[key], in)
-		for card := range in.Devices {
-			tapUsers[in.tap(card)]++
+		for nicName := range in.Devices {
+			tapUsers[in.tap(nicName)]++
 		}
 	}
 	for _, key := range slices.Sorted(maps.Keys(copies)) {

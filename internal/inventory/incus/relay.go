@@ -85,8 +85,8 @@ func removeSecrets(all []instance) {
 			}
 		}
 		maps.DeleteFunc(in.Config, func(key, _ string) bool {
-			ofCard := strings.HasPrefix(key, "volatile.") && (strings.HasSuffix(key, ".hwaddr") || strings.HasSuffix(key, ".host_name"))
-			return key != uuidKey && !ofCard
+			ofNIC := strings.HasPrefix(key, "volatile.") && (strings.HasSuffix(key, ".hwaddr") || strings.HasSuffix(key, ".host_name"))
+			return key != uuidKey && !ofNIC
 		})
 	}
 }

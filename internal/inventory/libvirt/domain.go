@@ -124,14 +124,14 @@ func read(text string, p fsm.Phase, pci string) (inventory.VM, []string, error) 
 		vm.NICs = append(vm.NICs, nic)
 	}
 	if p == fsm.PhaseRunning { // otherwise the devices belong to another node, or to no guest
-		cards, problems := passed(doc.Devices.Hostdevs, pci)
-		vm.NICs, odd = append(vm.NICs, cards[:min(len(cards), fsm.MaxNICs-len(vm.NICs))]...), append(odd, problems...)
+		nics, problems := passed(doc.Devices.Hostdevs, pci)
+		vm.NICs, odd = append(vm.NICs, nics[:min(len(nics), fsm.MaxNICs-len(vm.NICs))]...), append(odd, problems...)
 	}
 	return vm, odd, nil
 }
 
-// passed returns the network cards among the PCI devices that the guest was given. The node does not know their MAC addresses.
-func passed(devices []libvirtxml.DomainHostdev, pci string) (cards []fsm.NIC, odd []string) {
+// passed returns the NICs among the PCI devices that the guest was given. The node does not know their MAC addresses.
+func passed(devices []libvirtxml.DomainHostdev, pci string) (nics []fsm.NIC, odd []string) {
 	for i, dev := range devices {
 		if dev.SubsysPCI == nil {
 			continue
@@ -144,15 +144,15 @@ func passed(devices []libvirtxml.DomainHostdev, pci string) (cards []fsm.NIC, od
 				}
 			}
 		}
-		isCard, err := inventory.NetworkCard(pci, fmt.Sprintf("%04x:%02x:%02x.%x", at[0], at[1], at[2], at[3]))
+		isNIC, err := inventory.IsNIC(pci, fmt.Sprintf("%04x:%02x:%02x.%x", at[0], at[1], at[2], at[3]))
 		if err != nil {
 			odd = append(odd, fmt.Sprintf("hostdev %d: %v", i, err))
 		}
-		if isCard {
-			cards = append(cards, fsm.NIC{Network: fsm.NetworkHostdev})
+		if isNIC {
+			nics = append(nics, fsm.NIC{Network: fsm.NetworkHostdev})
 		}
 	}
-	return cards, odd
+	return nics, odd
 }
 
 // network returns the kind of network of an interface without a device on the host, because the kernel can't report such an interface. For

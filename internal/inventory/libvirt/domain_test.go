@@ -175,9 +175,9 @@ func TestOwnerFromMetadata(t *testing.T) {
 	}
 }
 
-// TestPassedCards: the network cards among a guest's PCI devices are reported as NICs on which blocks can't be enforced. So is a PCI device
-// that the node does not know, because it may be a network card.
-func TestPassedCards(t *testing.T) {
+// TestPassedNICs: the NICs among a guest's PCI devices are reported, as interfaces on which blocks can't be enforced. So is a PCI device
+// that the node does not know, because it may be a NIC.
+func TestPassedNICs(t *testing.T) {
 	pci := t.TempDir()
 	for address, class := range map[string]string{"0000:01:10.3": "0x020000", "0000:02:00.0": "0x030000"} {
 		if err := errors.Join(os.Mkdir(filepath.Join(pci, address), 0o700),
@@ -190,9 +190,9 @@ func TestPassedCards(t *testing.T) {
 			`' function='` + function + `'/></source></hostdev>`
 	}
 	for name, c := range map[string]struct {
-		device     string
-		phase      fsm.Phase
-		cards, odd int
+		device    string
+		phase     fsm.Phase
+		nics, odd int
 	}{
 		"a virtual function":         {device("0x01", "0x10", "0x3"), fsm.PhaseRunning, 1, 0},
 		"a GPU":                      {device("0x02", "0x00", "0x0"), fsm.PhaseRunning, 0, 0},
@@ -202,7 +202,7 @@ func TestPassedCards(t *testing.T) {
 	} {
 		vm, odd, err := read(`<domain type='kvm'><name>a</name><uuid>0000aaaa-0000-0000-0000-000000000001</uuid><devices>`+c.device+
 			`</devices></domain>`, c.phase, pci)
-		if err != nil || len(odd) != c.odd || len(vm.NICs) != c.cards {
+		if err != nil || len(odd) != c.odd || len(vm.NICs) != c.nics {
 			t.Errorf("%s: %+v, %v, %v", name, vm.NICs, odd, err)
 		}
 		for _, n := range vm.NICs {

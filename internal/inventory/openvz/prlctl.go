@@ -126,7 +126,7 @@ func netDevice(data []byte) (nic fsm.NIC, odd []string) {
 	if err := json.Unmarshal(data, &d); err != nil {
 		return nic, []string{err.Error()}
 	}
-	if d.Type == "direct" { // a card of the node
+	if d.Type == "direct" { // a NIC of the node
 		nic.Network, d.Dev = fsm.NetworkHostdev, ""
 	}
 	if d.MAC != "" {

@@ -219,7 +219,7 @@ func stated(params string) (addresses []netip.Addr, odd []string) {
 	return addresses, odd
 }
 
-// models returns the models of network cards: their names are the keys before the MAC address.
+// models returns the models of NICs: their names are the keys before the MAC address.
 func models() []string {
 	return []string{
 		"virtio", "e1000", "e1000-82540em", "e1000-82544gc", "e1000-82545em", "e1000e", "i82551", "i82557b", "i82559er",

@@ -112,11 +112,11 @@ func (n node) once() (listing, error) {
 			if !runs || len(seen.NICs) == fsm.MaxNICs {
 				break
 			}
-			isCard, err := n.card(value, self)
+			isNIC, err := n.isNIC(value, self)
 			if err != nil {
 				odd = append(odd, "hostpci: "+err.Error())
 			}
-			if isCard {
+			if isNIC {
 				seen.NICs = append(seen.NICs, fsm.NIC{Network: fsm.NetworkHostdev})
 			}
 		}

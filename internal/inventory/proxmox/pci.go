@@ -13,10 +13,10 @@ import (
 // Intel's VMD have a domain with five digits.
 var addressForm = regexp.MustCompile(`^(?:[0-9a-f]{4,8}:)?[0-9a-f]{2}:[0-9a-f]{2}(?:\.[0-9a-f])?$`)
 
-// card reports whether one of the devices that hostpciN names is a network card: "01:00.0;01:00.1,pcie=1", "host=0000:01:00" or
-// "mapping=NAME", whose devices are those of the cluster's list for this node. If there is an error, card returns true with it, see
-// inventory.NetworkCard.
-func (n node) card(value, self string) (bool, error) {
+// isNIC reports whether one of the devices that hostpciN names is a NIC: "01:00.0;01:00.1,pcie=1", "host=0000:01:00" or
+// "mapping=NAME", whose devices are those of the cluster's list for this node. If there is an error, isNIC returns true with it, see
+// inventory.IsNIC.
+func (n node) isNIC(value, self string) (bool, error) {
 	var addresses []string
 	for param := range strings.SplitSeq(value, ",") {
 		key, v, named := strings.Cut(param, "=")
@@ -43,7 +43,7 @@ func (n node) card(value, self string) (bool, error) {
 		if strings.Count(a, ":") == 1 {
 			a = "0000:" + a
 		}
-		if isCard, err := inventory.NetworkCard(n.devices, a); isCard {
+		if isNIC, err := inventory.IsNIC(n.devices, a); isNIC {
 			return true, err
 		}
 	}

@@ -192,8 +192,8 @@ func TestWhoseAddress(t *testing.T) {
 	}
 }
 
-// TestOutOfReach: if a VM's network card does not use an interface of the node, its kind of network is reported. PCI devices that are not
-// network cards are not reported.
+// TestOutOfReach: if a VM's NIC does not use an interface of the node, its kind of network is reported. PCI devices that are not
+// NICs are not reported.
 func TestOutOfReach(t *testing.T) {
 	n := copied(t, "pve1")
 	n.devices = t.TempDir()

@@ -95,7 +95,7 @@ func ListWithBridges() (ports, bridges map[int]Port, err error) {
 		}
 		if index := int(int32(binary.NativeEndian.Uint32(m.Data[4:]))); isPort {
 			ports[index] = port
-		} else { // the drivers of some cards report themselves, too
+		} else { // the drivers of some NICs report themselves, too
 			bridges[index] = port
 		}
 	}

@@ -46,7 +46,7 @@ func ParseStat(b []byte) ([]Time, error) {
 	return out, nil
 }
 
-// Backlog has the counters of one core for packets that it takes from network cards and from other cores.
+// Backlog has the counters of one core for packets that it takes from NICs and from other cores.
 type Backlog struct {
 	Core                         int
 	Processed, Dropped, Squeezed uint32 // since the boot; they wrap around

@@ -40,7 +40,7 @@ func CheckRounds[T any](t *testing.T, newRestriction func() *restrict.Enforcer[T
 				}
 			}
 			c.Local.NICs = startOrStop(random, c.Local.NICs)
-			// This starts a round, which not every change of the cards for the next boot does.
+			// This starts a round, which not every change of the NICs for the next boot does.
 			state.Apply(fsm.ObserveVM{ID: "bystander", Name: strconv.Itoa(step), Node: "n1", Phase: fsm.PhaseStopped, Epoch: 1})
 			syncBoth(t, &feed, state, c, following, whole)
 			if got, want := following.describe(t), whole.describe(t); got != want {

@@ -142,7 +142,7 @@ func (k *Connector) guestInterfaces() *guestInterfaces {
 }
 
 // attach adds the VM's interfaces to a spec, first the one that has the link's address. If none has it, as with a declared address, the
-// first card of the VM takes the packets.
+// first NIC of the VM takes the packets.
 func (g *guestInterfaces) attach(spec *connectionSpec) error {
 	nics := slices.DeleteFunc(slices.Clone(g.nics[spec.link.VM]), func(n fsm.NIC) bool {
 		return !slices.Contains([]string{"", fsm.NetworkBridge, fsm.NetworkRouted}, n.Network) || n.MAC == fsm.MAC{} || g.shared[n.Tap] ||

@@ -41,7 +41,7 @@ func (p packet) destination() netip.AddrPort {
 }
 
 // setChecksums recomputes the IP and TCP checksums. An incremental update would not work, because a VM offloads the TCP checksum to its
-// network card.
+// NIC.
 func (p packet) setChecksums() {
 	header, tcp := p[:p.tcpAt()], p[p.tcpAt():]
 	clear(header[10:12])
@@ -65,7 +65,7 @@ func checksum(sum uint32, b []byte) uint16 {
 	return ^uint16(sum)
 }
 
-// segments splits the packet into copies of at most mtu bytes each, with checksums. A VM offloads segmentation to its network card, and
+// segments splits the packet into copies of at most mtu bytes each, with checksums. A VM offloads segmentation to its NIC, and
 // sends up to 64 KiB at once.
 func (p packet) segments(mtu int) (all []packet) {
 	headers, data := p[:p.dataAt()], p[p.dataAt():]
