@@ -51,10 +51,10 @@ type pager struct {
 
 // lookedUp is a cached result of lookup, which costs much more than sending the page.
 type lookedUp struct {
-	hold  page.Hold
-	ok    bool
-	at    time.Time
-	index uint64 // of the state
+	redirect page.Redirect
+	ok       bool
+	at       time.Time
+	index    uint64 // of the state
 }
 
 const (
@@ -212,39 +212,39 @@ func (p *pager) Warning() string {
 }
 
 // lookup finds the block that redirects visitors of an address, in the same way as the kernel.
-func (p *pager) lookup(wanted netip.Addr) (page.Hold, bool) {
+func (p *pager) lookup(wanted netip.Addr) (page.Redirect, bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	now := time.Now()
 	view := p.store.View()
 	// A visitor who comes right after a new block must not get the result from before it.
 	if known, ok := p.known[wanted]; ok && now.Sub(known.at) < lookupKeep && (known.ok || known.index == view.Index()) {
-		return known.hold, known.ok
+		return known.redirect, known.ok
 	}
 	if p.known == nil || len(p.known) >= maxLookups {
 		p.known = map[netip.Addr]lookedUp{}
 	}
 	found := lookedUp{at: now, index: view.Index()}
-	found.hold, found.ok = redirectOf(view, p.enforcer.Local(), wanted)
+	found.redirect, found.ok = redirectOf(view, p.enforcer.Local(), wanted)
 	p.known[wanted] = found
-	return found.hold, found.ok
+	return found.redirect, found.ok
 }
 
-func redirectOf(view *fsm.View, local enforce.Local, wanted netip.Addr) (page.Hold, bool) {
+func redirectOf(view *fsm.View, local enforce.Local, wanted netip.Addr) (page.Redirect, bool) {
 	const tcp, http = 6, 80
 	// The visitor's own address is left out: if a stricter block matched it, the kernel would not have sent the visitor here.
 	e := enforce.Explain(view, local, fsm.Packet{Dst: wanted, Protocol: tcp, DstPort: http})
 	if e.Verdict != fsm.VerdictRedirect {
-		return page.Hold{}, false
+		return page.Redirect{}, false
 	}
 	b, ok := view.Block(e.Holds[0].Block)
 	if !ok {
-		return page.Hold{}, false
+		return page.Redirect{}, false
 	}
 	account := b.Target.Account
 	if vms := slices.Collect(view.VMsWithin(netip.PrefixFrom(wanted, wanted.BitLen()))); len(vms) == 1 {
 		account = vms[0].ConfirmedOwner()
 	}
 	s := language.SuspensionFor(view, account, b.Reason)
-	return page.Hold{To: b.RedirectTo, Title: s.Title, Text: s.Text, Link: s.Link, Language: s.Language}, true
+	return page.Redirect{To: b.RedirectTo, Title: s.Title, Text: s.Text, Link: s.Link, Language: s.Language}, true
 }

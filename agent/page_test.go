@@ -59,9 +59,10 @@ func TestWhatAVisitorGets(t *testing.T) {
 		"203.0.113.7": {true, netip.AddrPort{}}, "203.0.113.130": {true, to},
 		"203.0.113.9": {}, "198.51.100.1": {}, "203.0.113.8": {}, // in this order: dropped by another block, in no block, of no VM
 	} {
-		hold, ok := p.lookup(netip.MustParseAddr(addr))
-		if ok != want.ok || hold.To != want.to || ok && (hold.Title != "T" || hold.Text != "x" || hold.Link != "https://pay.example/") {
-			t.Errorf("%s: %+v, %v", addr, hold, ok)
+		redirect, ok := p.lookup(netip.MustParseAddr(addr))
+		if ok != want.ok || redirect.To != want.to ||
+			ok && (redirect.Title != "T" || redirect.Text != "x" || redirect.Link != "https://pay.example/") {
+			t.Errorf("%s: %+v, %v", addr, redirect, ok)
 		}
 	}
 	// After a block was lifted, the cached answer is used for a moment only.
@@ -79,8 +80,8 @@ func TestThePageFitsTheReasonAndTheAccount(t *testing.T) {
 	apply(fsm.DeclareVM{ID: "v1", Owner: "42", Addresses: []netip.Prefix{netip.MustParsePrefix("2001:db8::/64")}})
 	apply(shared.Profiles.Put(shared.ProfileID("42"), shared.Profile{Account: "42", Language: "de"}, nil))
 	apply(fsm.AddBlock{Target: fsm.Target{VM: "v1"}, Terms: fsm.Terms{Kind: fsm.Redirect}, Reason: fsm.ReasonMaintenance})
-	if hold, _ := p.lookup(netip.MustParseAddr("2001:db8::7")); hold.Title != "Wartungsarbeiten" || hold.Language != "de" {
-		t.Errorf("%+v", hold)
+	if redirect, _ := p.lookup(netip.MustParseAddr("2001:db8::7")); redirect.Title != "Wartungsarbeiten" || redirect.Language != "de" {
+		t.Errorf("%+v", redirect)
 	}
 }
 

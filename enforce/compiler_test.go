@@ -329,7 +329,7 @@ func TestTreatments(t *testing.T) {
 
 func TestOnlyADropAppliesToBothDirectionsAtOnce(t *testing.T) {
 	for kind, valid := range map[fsm.Kind]bool{fsm.Drop: true, fsm.Reject: false, fsm.Redirect: false, fsm.Limit: false, fsm.Ports: false} {
-		terms := Terms{Kind: kind, Direction: fsm.Both, Hold: "b1", Rate: fsm.Rate{Packets: 5}, Ports: []fsm.PortRange{{Protocol: 6}}}
+		terms := Terms{Kind: kind, Direction: fsm.Both, BlockID: "b1", Rate: fsm.Rate{Packets: 5}, Ports: []fsm.PortRange{{Protocol: 6}}}
 		if got := terms.known(); got != valid {
 			t.Errorf("%s in both directions is valid: %t, want %t", kind, got, valid)
 		}

@@ -43,7 +43,7 @@ func TestAListStopsOnlyNewConnections(t *testing.T) {
 		}
 	}
 	countedFor := func(d fsm.Direction) []string {
-		return slices.Collect(CompileLists(f.store.View(), Local{}).Holding(listed, d))
+		return slices.Collect(CompileLists(f.store.View(), Local{}).Blocking(listed, d))
 	}
 	if from, to := countedFor(fsm.Out), countedFor(fsm.In); !slices.Equal(from, []string{"b1"}) || len(to) > 0 {
 		t.Errorf("drops count for %v and %v", from, to)

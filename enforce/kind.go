@@ -80,11 +80,11 @@ func (l Local) treat(b *fsm.Block, id identity) []Element {
 		t := Terms{Kind: kind, Direction: d}
 		switch kind {
 		case fsm.Limit:
-			t.Hold, t.Rate = b.ID, b.Rate
+			t.BlockID, t.Rate = b.ID, b.Rate
 			put(id.once, t)
 		case fsm.Ports:
 			for ranges := range slices.Chunk(b.Ports, maxRanges) {
-				t.Hold, t.Ports = b.ID, ranges
+				t.BlockID, t.Ports = b.ID, ranges
 				put(id.all(), t)
 			}
 		default:

@@ -26,22 +26,22 @@ type ListElement struct {
 //
 // Lists has no copy of the prefixes, but uses those of the view. It is immutable and safe for concurrent use. The zero value is empty.
 type Lists struct {
-	index  uint64
-	held   []heldList // by direction and name
-	holds  []listHold // by id of the block
-	guards *protectedSet
+	index   uint64
+	blocked []blockedList // by direction and name
+	blocks  []listBlock   // by id of the block
+	guards  *protectedSet
 }
 
-// listHold is one block on a list.
-type listHold struct {
+// listBlock is one block on a list.
+type listBlock struct {
 	id        string
 	direction fsm.Direction
 	set       fsm.PrefixSet
 }
 
-// heldList is a blocked list with the direction of its blocks: Both if it has blocks for different directions. Its blocks with NewOnly
-// have a heldList of their own.
-type heldList struct {
+// blockedList is a blocked list with the direction of its blocks: Both if it has blocks for different directions. Its blocks with NewOnly
+// have a blockedList of their own.
+type blockedList struct {
 	direction fsm.Direction
 	name      string
 	set       fsm.PrefixSet
@@ -72,22 +72,22 @@ func CompileLists(v *fsm.View, l Local) *Lists {
 		}
 		set = withoutExceptions(set, b)
 		d := listDirection(b)
-		c.holds = append(c.holds, listHold{b.ID, d, set})
-		i := slices.IndexFunc(c.held, func(h heldList) bool { return h.name == b.Target.List && (h.direction == NewOnly) == b.NewOnly })
+		c.blocks = append(c.blocks, listBlock{b.ID, d, set})
+		i := slices.IndexFunc(c.blocked, func(h blockedList) bool { return h.name == b.Target.List && (h.direction == NewOnly) == b.NewOnly })
 		switch {
 		case i < 0:
-			c.held = append(c.held, heldList{d, b.Target.List, set})
-		case c.held[i].set.Hash() != set.Hash(): // an earlier block on this list has other exceptions
-			c.held = append(c.held, heldList{d, b.Target.List + " " + b.ID, set})
-		case c.held[i].direction != d:
-			c.held[i].direction = fsm.Both
+			c.blocked = append(c.blocked, blockedList{d, b.Target.List, set})
+		case c.blocked[i].set.Hash() != set.Hash(): // an earlier block on this list has other exceptions
+			c.blocked = append(c.blocked, blockedList{d, b.Target.List + " " + b.ID, set})
+		case c.blocked[i].direction != d:
+			c.blocked[i].direction = fsm.Both
 		}
 	}
-	if len(c.held) == 0 {
+	if len(c.blocked) == 0 {
 		return c
 	}
 	c.guards = newProtectedSet(v, l)
-	slices.SortFunc(c.held, func(a, b heldList) int {
+	slices.SortFunc(c.blocked, func(a, b blockedList) int {
 		return slices.Compare([]string{string(a.direction), a.name}, []string{string(b.direction), b.name})
 	})
 	return c
@@ -97,13 +97,13 @@ func CompileLists(v *fsm.View, l Local) *Lists {
 func (c *Lists) Index() uint64 { return c.index }
 
 // Empty reports whether no list is blocked.
-func (c *Lists) Empty() bool { return len(c.held) == 0 }
+func (c *Lists) Empty() bool { return len(c.blocked) == 0 }
 
 // Hash returns a hash that is equal for equal contents. Its cost depends on the number of lists and protected prefixes only.
 func (c *Lists) Hash() [sha256.Size]byte {
 	h := sha256.New()                 // its Write never fails
 	h.Write([]byte("even lengths\n")) // content with prefixes of odd length, which a kernel may still have, must hash differently
-	for _, l := range c.held {
+	for _, l := range c.blocked {
 		h.Write([]byte(string(l.direction) + " " + l.set.Hash() + "\n"))
 	}
 	if c.guards != nil {
@@ -116,19 +116,19 @@ func (c *Lists) Hash() [sha256.Size]byte {
 	return [sha256.Size]byte(h.Sum(nil))
 }
 
-// Holding iterates over the ids of the blocks that drop packets from an address (d is Out) or to it (In). Blocks with NewOnly are left out
+// Blocking iterates over the ids of the blocks that drop packets from an address (d is Out) or to it (In). Blocks with NewOnly are left out
 // if another block drops all of these packets. It does not check whether the address is protected.
-func (c *Lists) Holding(a netip.Addr, d fsm.Direction) iter.Seq[string] {
-	ids := c.holding(a, d, fsm.Both)
+func (c *Lists) Blocking(a netip.Addr, d fsm.Direction) iter.Seq[string] {
+	ids := c.blocking(a, d, fsm.Both)
 	if len(ids) == 0 && d == fsm.Out {
-		ids = c.holding(a, NewOnly)
+		ids = c.blocking(a, NewOnly)
 	}
 	return slices.Values(ids)
 }
 
-// holding returns the ids of the blocks that have an address, and one of the directions.
-func (c *Lists) holding(a netip.Addr, directions ...fsm.Direction) (ids []string) {
-	for _, h := range c.holds {
+// blocking returns the ids of the blocks that have an address, and one of the directions.
+func (c *Lists) blocking(a netip.Addr, directions ...fsm.Direction) (ids []string) {
+	for _, h := range c.blocks {
 		if slices.Contains(directions, h.direction) && h.set.Overlaps(netip.PrefixFrom(a, a.BitLen())) {
 			ids = append(ids, h.id)
 		}
@@ -138,7 +138,7 @@ func (c *Lists) holding(a netip.Addr, directions ...fsm.Direction) (ids []string
 
 // names reports whether a blocked list overlaps p.
 func (c *Lists) names(p netip.Prefix) bool {
-	return slices.ContainsFunc(c.held, func(l heldList) bool { return l.set.Overlaps(p) })
+	return slices.ContainsFunc(c.blocked, func(l blockedList) bool { return l.set.Overlaps(p) })
 }
 
 // Contains reports whether the element must be dropped. It costs two searches in each list.
@@ -146,7 +146,7 @@ func (c *Lists) Contains(e ListElement) bool {
 	if c.guards == nil || e.Prefix.Bits()%2 != 0 || c.guards.overlaps(e.Prefix) {
 		return false
 	}
-	for _, l := range c.held {
+	for _, l := range c.blocked {
 		if l.direction != e.Direction {
 			continue
 		}
@@ -167,7 +167,7 @@ func wider(p netip.Prefix) netip.Prefix {
 // All iterates over the elements. An element that is in several lists is returned once for each of them.
 func (c *Lists) All() iter.Seq[ListElement] {
 	return func(yield func(ListElement) bool) {
-		for _, l := range c.held {
+		for _, l := range c.blocked {
 			for p := range l.set.All() {
 				if !c.guards.carve(p, func(p netip.Prefix) bool { return yield(ListElement{l.direction, p}) }) {
 					return
@@ -181,14 +181,14 @@ func (c *Lists) All() iter.Seq[ListElement] {
 func (c *Lists) Some(n int, seed uint64) iter.Seq[ListElement] {
 	return func(yield func(ListElement) bool) {
 		total := 0
-		for _, l := range c.held {
+		for _, l := range c.blocked {
 			total += l.set.Len()
 		}
 		random := rand.New(rand.NewPCG(seed, 0))
 		step := max(total/n, 1)
 		for part := 0; part < total; part += step {
 			place := part + random.IntN(min(step, total-part))
-			for _, l := range c.held {
+			for _, l := range c.blocked {
 				if place >= l.set.Len() {
 					place -= l.set.Len()
 					continue
@@ -214,9 +214,9 @@ func ListChanges(from, to *Lists) iter.Seq2[ListElement, bool] {
 			return
 		}
 		c := changer{from: from, to: to, yield: yield}
-		c.now = &Lists{held: slices.Clone(from.held), guards: cmp.Or(to.guards, from.guards)}
+		c.now = &Lists{blocked: slices.Clone(from.blocked), guards: cmp.Or(to.guards, from.guards)}
 		// One list after the other, so that elements of a removed list stay if another list has them.
-		for _, l := range slices.Concat(to.held, from.held) {
+		for _, l := range slices.Concat(to.blocked, from.blocked) {
 			if !c.change(l.direction, l.name, to.find(l.direction, l.name)) {
 				return
 			}
@@ -250,7 +250,7 @@ func (c *changer) tell(e ListElement, added bool) bool {
 }
 
 func (c *Lists) find(d fsm.Direction, name string) fsm.PrefixSet {
-	for _, l := range c.held {
+	for _, l := range c.blocked {
 		if l.direction == d && l.name == name {
 			return l.set
 		}
@@ -260,14 +260,14 @@ func (c *Lists) find(d fsm.Direction, name string) fsm.PrefixSet {
 
 // change replaces the content of one list.
 func (c *changer) change(d fsm.Direction, name string, set fsm.PrefixSet) bool {
-	i := slices.IndexFunc(c.now.held, func(l heldList) bool { return l.direction == d && l.name == name })
+	i := slices.IndexFunc(c.now.blocked, func(l blockedList) bool { return l.direction == d && l.name == name })
 	if i < 0 {
-		i = len(c.now.held)
-		c.now.held = append(c.now.held, heldList{direction: d, name: name})
+		i = len(c.now.blocked)
+		c.now.blocked = append(c.now.blocked, blockedList{direction: d, name: name})
 	}
-	old := &Lists{held: slices.Clone(c.now.held), guards: c.now.guards}
-	c.now.held[i].set = set
-	for p, added := range fsm.Diff(old.held[i].set, set) {
+	old := &Lists{blocked: slices.Clone(c.now.blocked), guards: c.now.guards}
+	c.now.blocked[i].set = set
+	for p, added := range fsm.Diff(old.blocked[i].set, set) {
 		without := c.now // the content that lacks p; if another list has the element, nothing changes
 		if added {
 			without = old

@@ -14,8 +14,8 @@ import (
 // AppendTo appends the lists to b in the form that ParseLists reads. A node stores them in this form for its next boot.
 func (c *Lists) AppendTo(b []byte) []byte {
 	const part = 1 << 20
-	b = binary.AppendUvarint(b, uint64(len(c.held)))
-	for _, l := range c.held {
+	b = binary.AppendUvarint(b, uint64(len(c.blocked)))
+	for _, l := range c.blocked {
 		b = appendBytes(b, []byte(l.direction))
 		b = appendBytes(b, []byte(l.name))
 		var packed []byte
@@ -48,7 +48,7 @@ func ParseLists(b []byte, index uint64, guarded []netip.Prefix) (*Lists, error) 
 	r := savedReader{b: b}
 	c := &Lists{index: index}
 	for n := r.number(); n > 0 && r.err == nil; n-- {
-		l := heldList{direction: fsm.Direction(r.bytes()), name: string(r.bytes())}
+		l := blockedList{direction: fsm.Direction(r.bytes()), name: string(r.bytes())}
 		switch l.direction {
 		case fsm.In, fsm.Out, fsm.Both, NewOnly:
 		default:
@@ -59,7 +59,7 @@ func ParseLists(b []byte, index uint64, guarded []netip.Prefix) (*Lists, error) 
 			return nil, fmt.Errorf("%w: list %s: %w", errSavedLists, l.name, err)
 		}
 		l.set = set
-		c.held = append(c.held, l)
+		c.blocked = append(c.blocked, l)
 	}
 	var ranges netipx.IPSetBuilder
 	for n := r.number(); n > 0 && r.err == nil; n-- {
@@ -79,7 +79,7 @@ func ParseLists(b []byte, index uint64, guarded []netip.Prefix) (*Lists, error) 
 			ranges.AddPrefix(p)
 		}
 	}
-	if len(c.held) > 0 {
+	if len(c.blocked) > 0 {
 		c.guards = &protectedSet{}
 		c.guards.addresses, _ = ranges.IPSet() // the only error is that of a prefix that is not valid
 		c.guards.ranges = c.guards.addresses.Ranges()

@@ -180,7 +180,7 @@ func TestSomeOfAllIsSpread(t *testing.T) {
 	}
 	set, _ := b.Set()
 	none := &netipx.IPSet{}
-	l := &Lists{held: []heldList{{fsm.Both, "a", set}, {fsm.Both, "b", set}}, guards: &protectedSet{addresses: none}}
+	l := &Lists{held: []blockedList{{fsm.Both, "a", set}, {fsm.Both, "b", set}}, guards: &protectedSet{addresses: none}}
 	n := 0
 	for range l.Some(100, 7) {
 		n++

@@ -30,12 +30,12 @@ type Terms struct {
 	Kind fsm.Kind
 	// Direction of the packets. Only Drop can have fsm.Both. Page, Bridge and Here have none.
 	Direction fsm.Direction
-	// Hold is the id of the block, for Ports and Limit. All elements with the same Treatment share its rate.
-	Hold   string
-	Rate   fsm.Rate        // of Limit
-	Ports  []fsm.PortRange // of Ports, at most maxRanges
-	Port   uint16          // of Page: the node's TCP port
-	Bridge fsm.MAC         // of Bridge
+	// BlockID is the id of the block, for Ports and Limit. All elements with the same Treatment share its rate.
+	BlockID string
+	Rate    fsm.Rate        // of Limit
+	Ports   []fsm.PortRange // of Ports, at most maxRanges
+	Port    uint16          // of Page: the node's TCP port
+	Bridge  fsm.MAC         // of Bridge
 }
 
 // maxRanges keeps the text of a Treatment below 255 bytes, the limit of names in nftables. A block with more ranges has several treatments.
@@ -65,9 +65,9 @@ func (t Terms) Treatment() Treatment {
 	case Here:
 		b.WriteString("here")
 	case fsm.Limit:
-		fmt.Fprintf(&b, "%s_%s_%s", t.Class(), t.Hold, rateText(t.Rate))
+		fmt.Fprintf(&b, "%s_%s_%s", t.Class(), t.BlockID, rateText(t.Rate))
 	case fsm.Ports:
-		fmt.Fprintf(&b, "%s_%s", t.Class(), t.Hold)
+		fmt.Fprintf(&b, "%s_%s", t.Class(), t.BlockID)
 		for _, r := range t.Ports {
 			b.WriteString("_" + rangeText(r))
 		}
@@ -120,24 +120,24 @@ func (t Treatment) parse() (terms Terms, ok bool) {
 			&terms.Bridge[2], &terms.Bridge[3], &terms.Bridge[4], &terms.Bridge[5])
 	case len(words) >= 2:
 		terms.Direction = fsm.Direction(words[1])
-		terms.hold(words[2:])
+		terms.readBlock(words[2:])
 	}
 	return terms, terms.known() && terms.Treatment() == t
 }
 
-// hold reads the last words of a treatment of kind Limit or Ports: the block's id, then its rate or port ranges.
-func (t *Terms) hold(words []string) {
+// readBlock reads the last words of a treatment of kind Limit or Ports: the block's id, then its rate or port ranges.
+func (t *Terms) readBlock(words []string) {
 	switch {
 	case len(words) < 2:
 	case t.Kind == fsm.Limit && len(words) == 2:
-		t.Hold = words[0]
+		t.BlockID = words[0]
 		if n, ok := strings.CutSuffix(words[1], "packets"); ok {
 			t.Rate.Packets, _ = strconv.ParseUint(n, 10, 64)
 		} else if n, ok := strings.CutSuffix(words[1], "bits"); ok {
 			t.Rate.Bits, _ = strconv.ParseUint(n, 10, 64)
 		}
 	case t.Kind == fsm.Ports:
-		t.Hold = words[0]
+		t.BlockID = words[0]
 		for _, w := range words[1:] {
 			t.Ports = append(t.Ports, parseRange(w))
 		}
@@ -166,9 +166,9 @@ func (t Terms) known() bool {
 	case fsm.Reject, fsm.Redirect:
 		return oneWay
 	case fsm.Limit:
-		return oneWay && t.Hold != "" && (t.Rate.Bits > 0) != (t.Rate.Packets > 0)
+		return oneWay && t.BlockID != "" && (t.Rate.Bits > 0) != (t.Rate.Packets > 0)
 	case fsm.Ports:
-		return oneWay && t.Hold != "" && len(t.Ports) > 0 && len(t.Ports) <= maxRanges
+		return oneWay && t.BlockID != "" && len(t.Ports) > 0 && len(t.Ports) <= maxRanges
 	case Page:
 		return t.Port != 0
 	case Bridge, Here:

@@ -28,7 +28,7 @@ func (e *Lists) count(ctx context.Context, w *listWork) {
 		if h.Source {
 			d = fsm.Out
 		}
-		for id := range w.brought.Holding(h.Address, d) {
+		for id := range w.brought.Blocking(h.Address, d) {
 			e.dropped[id] = e.dropped[id].Plus(enforce.Counter{Packets: h.Packets, Bytes: h.Bytes})
 		}
 	}

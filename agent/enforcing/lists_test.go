@@ -183,7 +183,7 @@ func (b *listBench) put(name string, prefixes ...string) *fsm.List {
 	return b.apply(fsm.CommitList{Upload: "u"}).List
 }
 
-func (b *listBench) hold(name string) *fsm.Block {
+func (b *listBench) block(name string) *fsm.Block {
 	b.t.Helper()
 	return b.apply(fsm.AddBlock{Target: fsm.Target{List: name}}).Block
 }
@@ -219,7 +219,7 @@ func TestAListThatWasStartedAloneStaysOverARestart(t *testing.T) {
 	}
 }
 
-func TestAListHoldIsConfirmedWhenItsContentIsInTheKernel(t *testing.T) {
+func TestABlockOnAListIsConfirmedWhenItsContentIsInTheKernel(t *testing.T) {
 	b := newListBench(t, 0)
 	b.enforcer.lists = b.lists
 	b.bench.run()
@@ -231,18 +231,18 @@ func TestAListHoldIsConfirmedWhenItsContentIsInTheKernel(t *testing.T) {
 	gate := make(chan struct{})
 	b.kernel.set(func() { b.kernel.gate = gate })
 	b.put("feed", "198.51.100.0/24", "192.0.2.0/24")
-	hold := b.hold("feed")
+	block := b.block("feed")
 	single := b.block("203.0.113.9/32")
 	b.waitEnforced(b.index) // the single block is in force while the list is still being loaded
 	if r, err := b.enforcer.receipt(t.Context(), single); err != nil || !r.Enforced {
 		t.Errorf("the block beside the list is not in force: %+v, %v", r, err)
 	}
-	if r := b.lists.Receipt(b.store.View(), hold); r.Enforced {
+	if r := b.lists.Receipt(b.store.View(), block); r.Enforced {
 		t.Error("a list that is not loaded is reported in force")
 	}
 	close(gate)
 	b.enforced(b.index)
-	if r := b.lists.Receipt(b.store.View(), hold); !r.Enforced || r.Index < hold.Index || r.At.IsZero() {
+	if r := b.lists.Receipt(b.store.View(), block); !r.Enforced || r.Index < block.Index || r.At.IsZero() {
 		t.Errorf("receipt %+v", r)
 	}
 	if !b.kernel.holds("198.51.100.0/24") || b.kernel.holds("192.0.2.0/24") || !b.kernel.holds("192.0.2.128/26") {
@@ -253,15 +253,15 @@ func TestAListHoldIsConfirmedWhenItsContentIsInTheKernel(t *testing.T) {
 	gate = make(chan struct{})
 	b.kernel.set(func() { b.kernel.gate = gate })
 	b.put("feed", "198.51.100.0/24")
-	if r := b.lists.Receipt(b.store.View(), hold); r.Enforced {
+	if r := b.lists.Receipt(b.store.View(), block); r.Enforced {
 		t.Error("a changed list is reported in force")
 	}
 	close(gate)
 	b.enforced(b.index)
-	if r := b.lists.Receipt(b.store.View(), hold); !r.Enforced {
+	if r := b.lists.Receipt(b.store.View(), block); !r.Enforced {
 		t.Errorf("receipt %+v", r)
 	}
-	lifted := b.apply(fsm.LiftBlock{ID: hold.ID}).Block
+	lifted := b.apply(fsm.LiftBlock{ID: block.ID}).Block
 	b.enforced(b.index)
 	if r := b.lists.Receipt(b.store.View(), lifted); !r.Enforced || b.kernel.holds("198.51.100.0/24") {
 		t.Errorf("lifted: receipt %+v", r)
@@ -289,7 +289,7 @@ func TestListsAreNotConfirmedForGuestsThatTheyDoNotHold(t *testing.T) {
 		t.Errorf("no list is blocked, but open returned %q", why)
 	}
 	b.put("feed", "198.51.100.0/24")
-	hold := b.hold("feed")
+	block := b.block("feed")
 	b.enforced(b.index)
 	type guests struct {
 		networks []string
@@ -299,7 +299,7 @@ func TestListsAreNotConfirmedForGuestsThatTheyDoNotHold(t *testing.T) {
 		t.Helper()
 		for _, c := range list {
 			here(c.networks...)
-			r := b.lists.Receipt(b.store.View(), hold)
+			r := b.lists.Receipt(b.store.View(), block)
 			if r.Enforced != (c.why == "") || r.Open != c.why || b.lists.open() != c.why {
 				t.Errorf("guest on %q: receipt %+v, problem %q", c.networks, r, b.lists.open())
 			}
@@ -325,7 +325,7 @@ func TestListsAreNotConfirmedForGuestsThatTheyDoNotHold(t *testing.T) {
 	confirms(guests{[]string{fsm.NetworkMacvtap}, "VM v1: interface tap0: refused"})
 	b.kernel.set(func() { b.kernel.loose = map[string]error{"up0": errors.New("refused")} })
 	confirms(guests{[]string{fsm.NetworkUserspace}, "interface up0: refused"}) // up0 is the uplink of the switch
-	lifted := b.apply(fsm.LiftBlock{ID: hold.ID}).Block
+	lifted := b.apply(fsm.LiftBlock{ID: block.ID}).Block
 	b.enforced(b.index)
 	if r := b.lists.Receipt(b.store.View(), lifted); !r.Enforced || r.Open != "" || b.lists.open() != "" {
 		t.Errorf("lifted: receipt %+v, problem %q", r, b.lists.open())
@@ -336,7 +336,7 @@ func TestListsOnlyGrowBeforeCatchingUp(t *testing.T) {
 	b := newListBench(t, 6)
 	b.put("feed", "198.51.100.0/24") // takes 3 log entries
 	b.run()
-	b.hold("feed")
+	b.block("feed")
 	b.protect("192.0.2.1/32")
 	b.eventually("guards are looked for in what an earlier life left", func() bool {
 		b.kernel.mu.Lock()
@@ -370,21 +370,21 @@ func recovered(t *testing.T) (*listBench, *fsm.Block) {
 	b := newListBench(t, 900)
 	b.formed()
 	b.put("feed", "198.51.100.0/24")
-	hold := b.hold("feed")
+	block := b.block("feed")
 	b.index = 1_000_000
 	b.apply(fsm.BeginEpoch{Fleet: "f1", Epoch: 2, How: fsm.EpochRecovered, Node: "n1"})
 	b.protect("192.0.2.1/32")
 	close(b.caughtUp)
-	return b, hold
+	return b, block
 }
 
 // TestARecoveredFleetKeepsLists: until the epoch is settled, the kernel keeps its lists, so no lift is confirmed. Protected prefixes are
 // unblocked all the same.
 func TestARecoveredFleetKeepsLists(t *testing.T) {
-	b, hold := recovered(t)
+	b, block := recovered(t)
 	b.run()
 	b.enforced(b.index)
-	lifted := b.apply(fsm.LiftBlock{ID: hold.ID}).Block
+	lifted := b.apply(fsm.LiftBlock{ID: block.ID}).Block
 	b.enforced(b.index)
 	if r := b.lists.Receipt(b.store.View(), lifted); r.Enforced || !strings.Contains(r.Open, "palisade settle") {
 		t.Errorf("the kernel must keep the list, but the lift of its block is confirmed: %+v", r)
@@ -417,11 +417,11 @@ func TestARecoveredFleetKeepsLists(t *testing.T) {
 // TestARecoveredFleetWithTheSameListsKeepsNothing: if the state has all lists of the kernel, lifts are confirmed before the epoch is
 // settled.
 func TestARecoveredFleetWithTheSameListsKeepsNothing(t *testing.T) {
-	b, hold := recovered(t)
+	b, block := recovered(t)
 	b.kernel.exact = true
 	b.run()
 	b.enforced(b.index)
-	lifted := b.apply(fsm.LiftBlock{ID: hold.ID}).Block
+	lifted := b.apply(fsm.LiftBlock{ID: block.ID}).Block
 	b.enforced(b.index)
 	all := b.kernel.calls()
 	if last := all[len(all)-1]; !last.Remove || last.Index != b.index {
@@ -461,16 +461,16 @@ func TestANoteDoesNotChangeSinceWhenAListIsInForce(t *testing.T) {
 	b.protect("192.0.2.1/32")
 	close(b.caughtUp)
 	b.put("feed", "198.51.100.0/24")
-	hold := b.hold("feed")
+	block := b.block("feed")
 	b.enforced(b.index)
-	receipt := b.lists.Receipt(b.store.View(), hold)
+	receipt := b.lists.Receipt(b.store.View(), block)
 	note, end := "told the owner", time.Unix(1_000_000, 0)
-	changed := b.apply(fsm.PatchBlock{ID: hold.ID, Note: &note, EndsAt: &end}).Block
+	changed := b.apply(fsm.PatchBlock{ID: block.ID, Note: &note, EndsAt: &end}).Block
 	b.enforced(b.index)
 	if r := b.lists.Receipt(b.store.View(), changed); !r.Enforced || !r.At.Equal(receipt.At) {
 		t.Errorf("in force since %v, then since %v", receipt.At, r.At)
 	}
-	lifted := b.apply(fsm.LiftBlock{ID: hold.ID}).Block
+	lifted := b.apply(fsm.LiftBlock{ID: block.ID}).Block
 	b.enforced(b.index)
 	if r := b.lists.Receipt(b.store.View(), lifted); !r.At.After(receipt.At) {
 		t.Errorf("lifted at %v, in force since %v", r.At, receipt.At)
@@ -480,7 +480,7 @@ func TestANoteDoesNotChangeSinceWhenAListIsInForce(t *testing.T) {
 func TestListsStayUntilTheNodeKnowsItself(t *testing.T) {
 	b := newListBench(t, 0)
 	b.put("feed", "198.51.100.0/24")
-	b.hold("feed")
+	b.block("feed")
 	b.lists.SetLocal(enforce.Local{Node: "n1"})
 	if err := b.lists.step(t.Context(), &listWork{view: b.store.View(), dirty: true, caughtUp: true}); err != nil {
 		t.Fatal(err)
@@ -501,7 +501,7 @@ func TestListsAreTriedAgainAndRepaired(t *testing.T) {
 	b.run()
 	b.protect()
 	b.put("feed", "198.51.100.0/24")
-	b.hold("feed")
+	b.block("feed")
 	b.eventually("the failure is reported", func() bool { _, p := b.lists.Standing(); return p == "no memory" })
 	b.kernel.set(func() { b.kernel.fail = nil })
 	b.enforced(b.index)
@@ -584,7 +584,7 @@ func TestListsYieldToOthers(t *testing.T) {
 	b.run()
 	b.protect()
 	b.put("drop", "192.0.2.0/24")
-	b.hold("drop")
+	b.block("drop")
 	b.enforced(b.index)
 	if got := niceness(); got != own {
 		t.Errorf("another thread has niceness %d, before it had %d", got, own)

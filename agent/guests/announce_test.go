@@ -61,7 +61,7 @@ func newSpeech(t *testing.T) (s *speech, block *fsm.Block) {
 	s.enforcer.SetLocal(func(l *enforce.Local) {
 		l.NICs = enforce.MapOf(map[string][]fsm.NIC{"vm1": {{MAC: guestMAC, Tap: "tap1"}}})
 	})
-	block = s.hold()
+	block = s.block()
 	synctest.Wait()
 	s.began = time.Now()
 	return s, block
@@ -73,7 +73,7 @@ func (s *speech) observe(node string, phase fsm.Phase, epoch uint64) {
 		NICs: []fsm.NIC{{MAC: guestMAC, Tap: "tap1"}}, Epoch: epoch})
 }
 
-func (s *speech) hold() *fsm.Block {
+func (s *speech) block() *fsm.Block {
 	s.t.Helper()
 	return s.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm1"}}).Block
 }
@@ -93,10 +93,10 @@ func TestALiftedGuestIsAnnounced(t *testing.T) {
 		"that is blocked again": {func(s *speech, b *fsm.Block) {
 			s.lift(b)
 			time.Sleep(50 * time.Millisecond)
-			s.hold()
+			s.block()
 		}, always[:1]},
 		"that another block still holds": {func(s *speech, b *fsm.Block) {
-			s.hold()
+			s.block()
 			s.lift(b)
 		}, nil},
 		"when the kernel has lifted it": {func(s *speech, b *fsm.Block) {

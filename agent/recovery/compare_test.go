@@ -229,7 +229,7 @@ func TestKernelLosses(t *testing.T) {
 		}
 	}
 	kernel[enforce.Element{MAC: fsm.MAC{2, 0, 0, 0, 0, 77}}] = true
-	limit := enforce.Terms{Kind: fsm.Limit, Direction: fsm.In, Hold: "b99", Rate: fsm.Rate{Packets: 5}}
+	limit := enforce.Terms{Kind: fsm.Limit, Direction: fsm.In, BlockID: "b99", Rate: fsm.Rate{Packets: 5}}
 	kernel[enforce.Element{Prefix: netip.MustParsePrefix("192.0.2.50/32"), Treatment: limit.Treatment()}] = true
 	got = KernelLosses(maps.Keys(kernel), nil, backup.view(), local)
 	if len(got) != 3 || !strings.Contains(got[0].Unkept, "no VM is known") {

@@ -70,7 +70,7 @@ func newCoverage(v *fsm.View, local enforce.Local) coverage {
 
 // effect describes what terms do to packets, without the id of their block.
 func effect(t enforce.Terms) string {
-	t.Hold = ""
+	t.BlockID = ""
 	return fmt.Sprint(t)
 }
 

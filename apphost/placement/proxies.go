@@ -183,7 +183,7 @@ func (f *proxies) apply(ctx context.Context, orders Orders) {
 		if s := w.Suspended; w.Worker || s != nil && s.Title == "" {
 			continue
 		} else if s != nil {
-			handler = page.Hold{Title: s.Title, Text: s.Text, Link: s.Link, Language: s.Language}
+			handler = page.Redirect{Title: s.Title, Text: s.Text, Link: s.Link, Language: s.Language}
 		}
 		own[len(sites)] = true
 		sites = append(sites, entryhost.Site{Listen: w.Listen, Names: w.Names, Handler: f.sites.OwnPort(w.Domains, handler)})

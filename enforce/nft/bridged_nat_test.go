@@ -18,7 +18,7 @@ func TestNATOfBridgedPackets(t *testing.T) {
 		"stateless": "type filter hook postrouting priority 100; ip saddr %s ip saddr set %s",
 	} {
 		t.Run(name, func(t *testing.T) {
-			h, s := newHolds(t), newListState(t)
+			h, s := newBlockBed(t), newListState(t)
 			h.brNetfilter(1)
 			expectCut := func(by string) {
 				t.Helper()
@@ -41,7 +41,7 @@ func TestNATOfBridgedPackets(t *testing.T) {
 			wait.Until(t, "translated packets arrive without the block", func() bool { return free.Lost() == 0 })
 
 			s.put("feed", []netip.Prefix{address})
-			s.hold("feed", fsm.Out)
+			s.block("feed", fsm.Out)
 			bring(t, openLists(t, h.Host.NS), s.change())
 			expectCut("the list")
 		})

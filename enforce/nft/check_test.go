@@ -301,7 +301,7 @@ func TestListsThatLoadAreNotLookedAt(t *testing.T) {
 	check(t, k, true)
 	before := momentOf(t, k)
 	s.put("many", sparsePrefixes(20_000))
-	s.hold("many", fsm.Both)
+	s.block("many", fsm.Both)
 	bring(t, lists, s.change())
 	now := momentOf(t, k)
 	if transactions, looks := now.generation-before.generation, now.generation-before.generation-(now.made-before.made); transactions < 80 ||

@@ -90,8 +90,8 @@ func TestCopiedLists(t *testing.T) {
 			}
 			s := newListState(t)
 			s.put("bad", list)
-			s.hold("bad", fsm.Both)
-			s.hold("bad", enforce.NewOnly)
+			s.block("bad", fsm.Both)
+			s.block("bad", enforce.NewOnly)
 			c.Lists = s.compiled()
 		}
 		noError(t, k.Bring(t.Context(), c))

@@ -329,12 +329,12 @@ func hostStation(t *testing.T, ns netNS, device string, n byte, guests ...*stati
 	return s
 }
 
-// everyHold blocks one guest by each kind of element while other guests are not blocked, and lifts the block again.
-func (b *deviceBed) everyHold(t *testing.T, k *Kernel, victim *station) {
+// everyBlock blocks one guest by each kind of element while other guests are not blocked, and lifts the block again.
+func (b *deviceBed) everyBlock(t *testing.T, k *Kernel, victim *station) {
 	t.Helper()
 	party := func(from, to *station) bool { return from == victim || to == victim }
 	index := k.index
-	hold := func(what string, cut func(shot, *station, *station) bool, list ...enforce.Element) {
+	block := func(what string, cut func(shot, *station, *station) bool, list ...enforce.Element) {
 		t.Helper()
 		index++
 		apply(t, k, index, list, nil)
@@ -349,19 +349,19 @@ func (b *deviceBed) everyHold(t *testing.T, k *Kernel, victim *station) {
 	addresses := func(s shot, from, to *station) bool {
 		return !s.arp && (to == victim || from == victim && !s.spoof)
 	}
-	hold("by tap", func(_ shot, from, to *station) bool { return party(from, to) }, tap(victim.tap))
-	hold("by hardware address", func(s shot, from, to *station) bool {
+	block("by tap", func(_ shot, from, to *station) bool { return party(from, to) }, tap(victim.tap))
+	block("by hardware address", func(s shot, from, to *station) bool {
 		return to == victim && !s.flood || from == victim && !s.spoof
 	}, enforce.Element{MAC: victim.mac})
-	hold("by address", addresses, prefix(victim.v4.String()), prefix(victim.v6.String()))
-	hold("by prefix", addresses,
+	block("by address", addresses, prefix(victim.v4.String()), prefix(victim.v6.String()))
+	block("by prefix", addresses,
 		enforce.Element{Prefix: netip.PrefixFrom(victim.v4, 31).Masked()}, enforce.Element{Prefix: netip.PrefixFrom(victim.v6, 127).Masked()})
 	one := func(treatment enforce.Treatment) enforce.Element {
 		return enforce.Element{Tap: victim.tap, Treatment: treatment}
 	}
-	hold("what it gets", func(_ shot, _, to *station) bool { return to == victim }, one("in"))
-	hold("what it sends", func(_ shot, from, _ *station) bool { return from == victim }, one("out"))
-	hold("reject and redirect", func(_ shot, from, to *station) bool { return party(from, to) }, one("reject_in"), one("redirect_out"))
+	block("what it gets", func(_ shot, _, to *station) bool { return to == victim }, one("in"))
+	block("what it sends", func(_ shot, from, _ *station) bool { return from == victim }, one("out"))
+	block("reject and redirect", func(_ shot, from, to *station) bool { return party(from, to) }, one("reject_in"), one("redirect_out"))
 	b.shoot(t, "after all", nobody)
 }
 

@@ -40,7 +40,7 @@ func TestMacvtap(t *testing.T) {
 	k := adopted(t, b.host)
 	b.shoot(t, "nothing held", nobody)
 	b.set(t, k)
-	b.everyHold(t, k, blocked)
+	b.everyBlock(t, k, blocked)
 }
 
 // TestWithoutEgress: kernels before Linux 5.16 can't drop packets that leave through a device. Incoming packets must still be dropped.
@@ -109,7 +109,7 @@ func TestOpenVSwitchUserspace(t *testing.T) {
 	k := adopted(t, b.host)
 	b.shoot(t, "nothing held", nobody)
 	b.set(t, k)
-	b.everyHold(t, k, blocked)
+	b.everyBlock(t, k, blocked)
 }
 
 func nobody(shot, *station, *station) bool { return false }

@@ -26,7 +26,7 @@ const (
 // connections and HTTP requests.
 func TestSlowExplainIsWhatThePacketsMeet(t *testing.T) {
 	random := rand.New(rand.NewPCG(1, 0))
-	h := newHolds(t)
+	h := newBlockBed(t)
 	h.lists = openLists(t, h.Host.NS)
 	for _, e := range []*endpoint{h.Blocked, h.Routed, h.Outside} {
 		h.commit(fsm.BeginList{Upload: e.Name, Name: e.Name},
@@ -40,11 +40,11 @@ func TestSlowExplainIsWhatThePacketsMeet(t *testing.T) {
 	for range explainRounds {
 		var ops []fsm.Op
 		for range 1 + random.IntN(4) {
-			ops = append(ops, randomHold(random, h))
+			ops = append(ops, randomBlock(random, h))
 		}
-		held := h.commit(ops...)
-		h.compare(held, seen)
-		h.lift(held)
+		added := h.commit(ops...)
+		h.compare(added, seen)
+		h.lift(added)
 		if t.Failed() {
 			break
 		}
@@ -55,7 +55,7 @@ func TestSlowExplainIsWhatThePacketsMeet(t *testing.T) {
 	}
 }
 
-func randomHold(random *rand.Rand, h *holds) fsm.AddBlock {
+func randomBlock(random *rand.Rand, h *blockBed) fsm.AddBlock {
 	pick := func(n int) int { return random.IntN(n) }
 	e := []*endpoint{h.Blocked, h.Routed, h.Outside}[pick(3)]
 	b := fsm.AddBlock{
@@ -93,7 +93,7 @@ func randomHold(random *rand.Rand, h *holds) fsm.AddBlock {
 	return b
 }
 
-func (h *holds) explain(from, to *endpoint, v6 bool, protocol uint8, port uint16) fsm.Explanation {
+func (h *blockBed) explain(from, to *endpoint, v6 bool, protocol uint8, port uint16) fsm.Explanation {
 	p := fsm.Packet{Src: from.V4, Dst: to.V4, Protocol: protocol, DstPort: port}
 	if v6 {
 		p.Src, p.Dst = from.V6, to.V6
@@ -102,10 +102,10 @@ func (h *holds) explain(from, to *endpoint, v6 bool, protocol uint8, port uint16
 }
 
 // compare sends packets on every path, and fails the test if something else happens to them than Explain says.
-func (h *holds) compare(held []*fsm.Block, seen map[fsm.Verdict]int) {
+func (h *blockBed) compare(added []*fsm.Block, seen map[fsm.Verdict]int) {
 	h.t.Helper()
 	var texts strings.Builder
-	for _, b := range held {
+	for _, b := range added {
 		fmt.Fprintf(&texts, "%s %s %s of %s %v; ", b.ID, b.Kind, b.Direction, b.Target, b.Ports)
 	}
 	what := texts.String()
@@ -142,7 +142,7 @@ func (h *holds) compare(held []*fsm.Block, seen map[fsm.Verdict]int) {
 
 // compareTCP does the same with a connection and an HTTP request. It leaves out connections of which packets or answers would be dropped,
 // because these end only after a timeout: compare tests drops with datagrams.
-func (h *holds) compareTCP(what string, f *flow, seen map[fsm.Verdict]int) {
+func (h *blockBed) compareTCP(what string, f *flow, seen map[fsm.Verdict]int) {
 	h.t.Helper()
 	back := h.explain(f.To, f.From, f.V6, protocolTCP, 40000)
 	e := h.explain(f.From, f.To, f.V6, protocolTCP, 7001)

@@ -87,7 +87,7 @@ func TestFastPathChangesNothing(t *testing.T) {
 		n.Netfilter(r.IntN(2) == 0)
 		apply(t, k, 2*seed+1, list, nil)
 		state.put("feed", randomList(r))
-		listed := state.hold("feed", replay.Pick(r, fsm.In, fsm.Out, fsm.Both))
+		listed := state.block("feed", replay.Pick(r, fsm.In, fsm.Out, fsm.Both))
 		bring(t, lists, state.change())
 		noError(t, lists.Sweep(t.Context()))
 		if rules := n.Run("nft", "list", "chain", "inet", "palisade_lists", "postrouting"); !strings.Contains(rules, "@coarse_") {

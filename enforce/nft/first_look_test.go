@@ -126,7 +126,7 @@ func TestCoarseSetsHideNoListedPrefix(t *testing.T) {
 		}
 	}
 	put()
-	s.hold("feed", fsm.Both)
+	s.block("feed", fsm.Both)
 	bring(t, k, s.change())
 	sweep()
 	for _, guest := range [][]string{{"10.7.0.2", "fd07::2"}, {"10.7.0.2/31", "fd07::2/127", "10.7.0.64/26"}} {

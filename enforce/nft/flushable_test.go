@@ -36,7 +36,7 @@ var ourTable = regexp.MustCompile(`(?s)table inet palisade \{.*?\n\}\n`)
 func TestASparingScriptHasTheEffectOfPlainNft(t *testing.T) {
 	t.Parallel()
 	n, dir := testnet.NewNamespace(t), t.TempDir()
-	holdOwnedTable(t, n)
+	keepOwnedTable(t, n)
 	write := func(name, content string) string {
 		if err := os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600); err != nil {
 			t.Fatal(err)
@@ -97,8 +97,8 @@ func TestASparingScriptHasTheEffectOfPlainNft(t *testing.T) {
 	}
 }
 
-// holdOwnedTable creates a table that only its owner can delete, as firewalld does.
-func holdOwnedTable(t *testing.T, n testnet.Namespace) {
+// keepOwnedTable creates a table that only its owner can delete, as firewalld does.
+func keepOwnedTable(t *testing.T, n testnet.Namespace) {
 	t.Helper()
 	owner := exec.CommandContext(t.Context(), "nsenter", "--net="+n.Path(), "nft", "-i")
 	commands, err := owner.StdinPipe()

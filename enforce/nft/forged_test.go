@@ -9,7 +9,7 @@ import (
 )
 
 func TestOtherAddressesDoNotEvadeABlock(t *testing.T) {
-	h := newHolds(t)
+	h := newBlockBed(t)
 	h.brNetfilter(0)
 	var out, in int
 	h.Blocked.NS.Do(func() (err error) { out, err = packetSocket("eth0"); return err })

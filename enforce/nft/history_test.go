@@ -15,9 +15,9 @@ import (
 	"github.com/palisade/palisade/internal/testutil/proptest"
 )
 
-// TestSlowRandomHolds applies random histories of all kinds of blocks to the kernel. After each change, a new process must read from the
+// TestSlowRandomBlocks applies random histories of all kinds of blocks to the kernel. After each change, a new process must read from the
 // kernel exactly the elements of the compiler.
-func TestSlowRandomHolds(t *testing.T) {
+func TestSlowRandomBlocks(t *testing.T) {
 	proptest.Check(t, func(rt *rapid.T) {
 		n := newNetNS(t)
 		k := adopted(t, n, func(o *Options) { o.TapSize, o.MaskedSize, o.ExactSize, o.ChunkElements = 2, 2, 4, 5 })
@@ -28,7 +28,7 @@ func TestSlowRandomHolds(t *testing.T) {
 		for index := uint64(1); index <= 8; index++ {
 			var ops []fsm.Op
 			for range rapid.IntRange(1, 4).Draw(rt, "ops") {
-				ops = append(ops, drawHold(rt))
+				ops = append(ops, drawBlock(rt))
 			}
 			if vm := fmt.Sprint("vm", rapid.IntRange(1, 2).Draw(rt, "vm")); rapid.Bool().Draw(rt, "moves") {
 				local.NICs = local.NICs.With(vm,
@@ -62,7 +62,7 @@ func TestSlowRandomHolds(t *testing.T) {
 	})
 }
 
-func drawHold(t *rapid.T) fsm.Op {
+func drawBlock(t *rapid.T) fsm.Op {
 	if rapid.IntRange(0, 2).Draw(t, "lift") == 0 {
 		return fsm.LiftBlock{ID: fmt.Sprint("b", rapid.IntRange(1, 9).Draw(t, "block"))}
 	}

@@ -41,7 +41,7 @@ func BenchmarkListPacket(b *testing.B) {
 				if n > 0 {
 					s := newListState(b)
 					s.put("feed", sparsePrefixes(n))
-					s.hold("feed", d)
+					s.block("feed", d)
 					k := openLists(b, host)
 					if err := k.Bring(b.Context(), s.change()); err != nil {
 						b.Fatal(err)
@@ -79,7 +79,7 @@ func BenchmarkListHit(b *testing.B) {
 		list = append(list, netip.PrefixFrom(netip.AddrFrom4([4]byte{byte(50 + i)}), 8))
 	}
 	s.put("feed", list)
-	s.hold("feed", fsm.Out)
+	s.block("feed", fsm.Out)
 	if err := openLists(b, host).Bring(b.Context(), s.change()); err != nil {
 		b.Fatal(err)
 	}

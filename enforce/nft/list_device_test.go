@@ -50,7 +50,7 @@ func TestListsOnDevices(t *testing.T) {
 			k := openLists(t, b.host)
 			s := newListState(t)
 			s.put("feed", append(addressesOf(blocked), netip.MustParsePrefix("198.51.100.0/24")))
-			both := s.hold("feed", fsm.Both)
+			both := s.block("feed", fsm.Both)
 			setListDevices(t, k, []Device{})
 			bring(t, k, s.change())
 			if b.tableOfLists() {
@@ -76,7 +76,7 @@ func TestListsOnDevices(t *testing.T) {
 				t.Fatal(err)
 			}
 			for _, d := range []fsm.Direction{fsm.Out, fsm.In} {
-				id := s.hold("feed", d)
+				id := s.block("feed", d)
 				s.do(fsm.LiftBlock{ID: both})
 				bring(t, k, s.change(guards...))
 				b.shoot(t, string(d), listed(blocked, d))
@@ -104,7 +104,7 @@ func TestListsOnDevices(t *testing.T) {
 			if b.tableOfLists() || k.Due() {
 				t.Error("the table is still there after the last device")
 			}
-			s.hold("feed", fsm.Both)
+			s.block("feed", fsm.Both)
 			setListDevices(t, k, b.devices)
 			bring(t, k, s.change(guards...))
 			b.shoot(t, "devices again", listed(blocked, fsm.Both))
@@ -123,7 +123,7 @@ func TestListsOnDevicesAreEmptiedBeforeTheyGo(t *testing.T) {
 		list = append(list, netip.PrefixFrom(netip.AddrFrom4([4]byte{20, byte(i >> 7), byte(i << 1)}), 32))
 	}
 	s.put("feed", list)
-	s.hold("feed", fsm.Both)
+	s.block("feed", fsm.Both)
 	setListDevices(t, k, b.devices)
 	bring(t, k, s.change())
 	setListDevices(t, k, []Device{})
@@ -145,7 +145,7 @@ func TestListsOnDevicesTampered(t *testing.T) {
 	k := openLists(t, b.host)
 	s := newListState(t)
 	s.put("feed", addressesOf(blocked))
-	s.hold("feed", fsm.Both)
+	s.block("feed", fsm.Both)
 	setListDevices(t, k, b.devices)
 	bring(t, k, s.change())
 	for _, c := range []struct{ name, command string }{
@@ -185,7 +185,7 @@ func TestListsOnDevicesRestart(t *testing.T) {
 	k := openLists(t, b.host)
 	s := newListState(t)
 	s.put("feed", append(addressesOf(blocked), netip.PrefixFrom(innocent.v4, 32), netip.PrefixFrom(innocent.v6, 128)))
-	s.hold("feed", fsm.Both)
+	s.block("feed", fsm.Both)
 	setListDevices(t, k, b.devices)
 	bring(t, k, s.change())
 	sets := b.host.Run("nft", "list", "sets", "netdev")
@@ -227,7 +227,7 @@ func TestDeviceComesWhileListsLoad(t *testing.T) {
 	k := openLists(t, b.host)
 	s := newListState(t)
 	s.put("feed", addressesOf(blocked))
-	s.hold("feed", fsm.Both)
+	s.block("feed", fsm.Both)
 	for i, d := range b.devices { // put the blocked guest's device first: the lists are loaded before it comes
 		if d.Name == blocked.tap {
 			b.devices[i], b.devices[0] = b.devices[0], b.devices[i]
@@ -259,7 +259,7 @@ func TestListsOnDevicesRefused(t *testing.T) {
 	k := openLists(t, b.host)
 	s := newListState(t)
 	s.put("feed", addressesOf(blocked))
-	s.hold("feed", fsm.Both)
+	s.block("feed", fsm.Both)
 	setListDevices(t, k, b.devices)
 	bring(t, k, s.change())
 	if err := k.Check(t.Context()); err != nil {

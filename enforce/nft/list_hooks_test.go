@@ -29,11 +29,11 @@ func expectListHooks(t *testing.T, n netNS, when, want string) {
 
 func TestListsRegisterOnlyHooksWithRules(t *testing.T) {
 	const forSources = "bridge prerouting, inet postrouting, inet prerouting"
-	h, s := newHolds(t), newListState(t)
+	h, s := newBlockBed(t), newListState(t)
 	n := h.Host.NS
 	k := openLists(t, n)
 	s.put("feed", []netip.Prefix{netip.PrefixFrom(h.Blocked.V4, 32), netip.PrefixFrom(h.Blocked.V6, 128)})
-	out := s.hold("feed", fsm.Out)
+	out := s.block("feed", fsm.Out)
 	bring(t, k, s.change())
 	expectListHooks(t, n, "one direction", forSources)
 	h.checkCut("one direction", towards(h.Blocked, fsm.Out))
@@ -43,7 +43,7 @@ func TestListsRegisterOnlyHooksWithRules(t *testing.T) {
 	bring(t, k, s.change())
 	expectListHooks(t, n, "after an upgrade", forSources)
 
-	in := s.hold("feed", fsm.In)
+	in := s.block("feed", fsm.In)
 	bring(t, k, s.change())
 	expectListHooks(t, n, "both directions", "bridge output, bridge prerouting, inet output, inet postrouting, inet prerouting")
 	h.checkCut("both directions", towards(h.Blocked, fsm.Both))

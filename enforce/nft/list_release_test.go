@@ -16,7 +16,7 @@ func TestListsReleaseProtectedPrefixes(t *testing.T) {
 	s := newListState(t)
 	p := netip.MustParsePrefix
 	s.put("feed", []netip.Prefix{p("192.0.2.0/29"), p("198.51.100.7/32"), p("203.0.113.0/24")})
-	s.hold("feed", fsm.Out)
+	s.block("feed", fsm.Out)
 	bring(t, openLists(t, n), s.change())
 	k := openLists(t, n)
 	if err := k.Release(t.Context(), []netip.Prefix{p("192.0.2.1/32"), p("198.51.100.7/32"), p("10.0.0.0/8")}); err != nil {
@@ -46,7 +46,7 @@ func TestListsReleaseNeighbours(t *testing.T) {
 	s := newListState(t)
 	p := netip.MustParsePrefix
 	s.put("feed", []netip.Prefix{p("192.0.2.0/29"), p("198.51.100.7/32"), p("198.51.100.8/32"), p("203.0.113.0/24")})
-	s.hold("feed", fsm.Out)
+	s.block("feed", fsm.Out)
 	bring(t, openLists(t, n), s.change())
 	k := openLists(t, n)
 	for _, step := range []struct {
@@ -85,11 +85,11 @@ func TestListsReleaseWhatWasBrought(t *testing.T) {
 	s := newListState(t)
 	p := netip.MustParsePrefix
 	s.put("old", []netip.Prefix{p("192.0.2.0/30")})
-	old := s.hold("old", fsm.Both)
+	old := s.block("old", fsm.Both)
 	bring(t, openLists(t, n), s.change())
 	s.do(fsm.LiftBlock{ID: old})
 	s.put("feed", []netip.Prefix{p("192.0.2.0/31"), p("203.0.113.0/31")})
-	s.hold("feed", fsm.Both)
+	s.block("feed", fsm.Both)
 	k := openLists(t, n)
 	grow := func(guards ...netip.Prefix) {
 		t.Helper()

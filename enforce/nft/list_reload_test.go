@@ -35,7 +35,7 @@ func TestSlowListReplacedUnderLoad(t *testing.T) {
 		return list
 	}
 	s.put("feed", own)
-	s.hold("feed", fsm.Both)
+	s.block("feed", fsm.Both)
 	bring(t, k, s.change(guard...))
 	var blocked, innocent []*flow
 	for _, f := range b.EveryPath() {
@@ -78,7 +78,7 @@ func TestSlowListsRestart(t *testing.T) {
 		list = append(list, netip.PrefixFrom(netip.AddrFrom4([4]byte{20, byte(i >> 15), byte(i >> 7), byte(i << 1)}), 32-i%2))
 	}
 	s.put("feed", list)
-	s.hold("feed", fsm.Both)
+	s.block("feed", fsm.Both)
 	k := openLists(t, n)
 	bring(t, k, s.change())
 	before := n.Run("nft", "list", "sets", "bridge")
@@ -147,7 +147,7 @@ func TestRepairOfOneTableKeepsTheOther(t *testing.T) {
 		list = append(list, netip.PrefixFrom(netip.AddrFrom4([4]byte{20, byte(i >> 8), byte(i)}), 24-i%2).Masked())
 	}
 	s.put("feed", list)
-	s.hold("feed", fsm.Both)
+	s.block("feed", fsm.Both)
 	bring(t, k, s.change())
 	for _, c := range []struct {
 		what     string
@@ -194,7 +194,7 @@ func TestSlowUrgentBlockDuringALoad(t *testing.T) {
 		list = append(list, netip.PrefixFrom(netip.AddrFrom4([4]byte{20, byte(i >> 15), byte(i >> 7), byte(i << 1)}), 32))
 	}
 	s.put("feed", list)
-	s.hold("feed", fsm.Both)
+	s.block("feed", fsm.Both)
 	k, urgent := openLists(t, n), adopted(t, n)
 	loaded := make(chan error, 1)
 	go func() { loaded <- k.Bring(t.Context(), s.change()) }()
@@ -230,7 +230,7 @@ func TestSlowLargeSetsAreCreatedOneByOne(t *testing.T) {
 		list = append(list, netip.PrefixFrom(netip.AddrFrom4([4]byte{20, byte(i >> 13), byte(i >> 5), byte(i << 3)}), 29+i%4))
 	}
 	s.put("feed", list)
-	s.hold("feed", fsm.Both)
+	s.block("feed", fsm.Both)
 	k := openLists(t, n)
 	monitor := exec.Command("nsenter", "--net="+n.Path(), "nft", "monitor")
 	out, err := monitor.StdoutPipe()

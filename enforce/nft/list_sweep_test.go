@@ -38,8 +38,8 @@ func TestSweep(t *testing.T) {
 		}
 	}
 	replace(20)
-	s.hold("feed", fsm.Both)
-	s.hold("other", fsm.Both)
+	s.block("feed", fsm.Both)
+	s.block("other", fsm.Both)
 	before := momentOfLists(t, k)
 	replace(22)
 	if now := momentOfLists(t, k); now.made-before.made < 40 || now.made-before.made >= now.generation-before.generation {

@@ -68,7 +68,7 @@ func listBlock(name string, d fsm.Direction) fsm.AddBlock {
 	return fsm.AddBlock{Target: fsm.Target{List: name}, Terms: fsm.Terms{Direction: d}, Force: true}
 }
 
-func (s *listState) hold(name string, d fsm.Direction) string {
+func (s *listState) block(name string, d fsm.Direction) string {
 	r := s.do(listBlock(name, d))
 	if r.Err != nil {
 		s.t.Fatal(r.Err)
@@ -181,14 +181,14 @@ func TestListPackets(t *testing.T) {
 
 	// Prefixes of several lengths: around the outside host, the address of the bridged guest, and one that no packet matches.
 	s.put("feed", []netip.Prefix{p("10.9.0.128/25"), p("fd09::8000/113"), p("10.7.0.2/32"), p("fd07::2/128"), p("198.51.100.0/24")})
-	id := s.hold("feed", fsm.Out)
+	id := s.block("feed", fsm.Out)
 	bring(t, k, s.change())
 	check("out", func(f *flow) bool { return from(b.Outside, f) || from(b.Blocked, f) })
 	s.do(fsm.LiftBlock{ID: id})
-	id = s.hold("feed", fsm.In)
+	id = s.block("feed", fsm.In)
 	bring(t, k, s.change())
 	check("in", func(f *flow) bool { return to(b.Outside, f) || to(b.Blocked, f) })
-	second := s.hold("feed", fsm.Out)
+	second := s.block("feed", fsm.Out)
 	bring(t, k, s.change())
 	either := func(f *flow) bool {
 		return from(b.Outside, f) || from(b.Blocked, f) || to(b.Outside, f) || to(b.Blocked, f)
@@ -201,7 +201,7 @@ func TestListPackets(t *testing.T) {
 
 	// A protected address inside a listed prefix is not blocked. The rest of the prefix is.
 	s.put("wide", []netip.Prefix{p("10.7.0.0/16"), p("fd07::/32")})
-	s.hold("wide", fsm.Both)
+	s.block("wide", fsm.Both)
 	guards := []netip.Prefix{p("10.7.0.5/32"), p("fd07::5/128"), p("10.7.0.1/32"), p("fd07::1/128")}
 	bring(t, k, s.change(guards...))
 	check("guards in a listed prefix", func(f *flow) bool { return from(b.Blocked, f) || to(b.Blocked, f) })
@@ -220,19 +220,19 @@ func TestListPackets(t *testing.T) {
 		"longest": {p("10.7.0.2/32"), p("fd07::2/128")}, "wider": {p("10.7.0.2/31"), p("fd07::2/127")},
 	} {
 		s.put("every", append(slices.Clone(every), guest...))
-		ids := []string{s.hold("every", fsm.Both), s.hold("every", fsm.Out)}
+		ids := []string{s.block("every", fsm.Both), s.block("every", fsm.Out)}
 		bring(t, k, s.change(guards...))
 		check("every length, the guest by the "+name, func(f *flow) bool { return from(b.Blocked, f) || to(b.Blocked, f) })
 		// These flows go to high ports, so they pass as replies, unless another block drops them.
 		s.do(fsm.LiftBlock{ID: ids[0]})
-		newOnly := s.hold("every", enforce.NewOnly)
+		newOnly := s.block("every", enforce.NewOnly)
 		bring(t, k, s.change(guards...))
 		check("new only and out, by the "+name, func(f *flow) bool { return from(b.Blocked, f) })
 		s.do(fsm.LiftBlock{ID: ids[1]})
 		bring(t, k, s.change(guards...))
 		check("new only, by the "+name, func(*flow) bool { return false })
 		s.put("receiver", []netip.Prefix{p("10.9.0.128/25"), p("fd09::8000/113")})
-		receiver := s.hold("receiver", fsm.In)
+		receiver := s.block("receiver", fsm.In)
 		bring(t, k, s.change(guards...))
 		check("new only, to a listed receiver", func(f *flow) bool { return to(b.Outside, f) })
 		s.do(fsm.LiftBlock{ID: receiver})
@@ -247,7 +247,7 @@ func TestListHits(t *testing.T) {
 	k := openLists(t, b.Host.NS)
 	s := newListState(t)
 	s.put("feed", []netip.Prefix{netip.MustParsePrefix("10.7.0.0/29"), netip.MustParsePrefix("fd07::/125")})
-	s.hold("feed", fsm.Out)
+	s.block("feed", fsm.Out)
 	guards := []netip.Prefix{netip.PrefixFrom(b.Innocent.V4, 32), netip.PrefixFrom(b.Innocent.V6, 128), netip.MustParsePrefix("10.7.0.1/32"),
 		netip.MustParsePrefix("fd07::1/128")}
 	bring(t, k, s.change(guards...))
@@ -308,7 +308,7 @@ func TestMoreHitsThanAreCounted(t *testing.T) {
 	k := openLists(t, b.Host.NS)
 	s := newListState(t)
 	s.put("feed", []netip.Prefix{netip.MustParsePrefix("50.0.0.0/8"), netip.PrefixFrom(b.Blocked.V4, 32)})
-	s.hold("feed", fsm.Out)
+	s.block("feed", fsm.Out)
 	bring(t, k, s.change())
 	var socket int
 	b.Blocked.NS.Do(func() (err error) { socket, err = packetSocket("eth0"); return err })

@@ -12,7 +12,8 @@ import (
 //test:long it boots a kernel under emulation
 //test:norace it runs under emulation
 func TestSlowDebiansKernel(t *testing.T) {
-	const tests = "^(TestGolden|TestKindsGolden|TestKindsRestart|TestMissing|TestEveryPath|TestRejectHolds|TestRedirectHolds|TestLimitCountsOnce" +
+	const tests = "^(TestGolden|TestKindsGolden|TestKindsRestart|TestMissing|TestEveryPath|TestRejectBlocks|TestRedirectBlocks" +
+		"|TestLimitCountsOnce" +
 		"|TestMacvtap|TestDevicesPartial|TestTagged|TestLimitOnNIC|TestCopiedLaterIndex)$/^[^u]" // without the subtest "userspace switch"
 	nstest.Debian{Modules: []string{"br_netfilter", "veth", "nf_tables", "macvtap"}, NICs: true}.Run(t, tests)
 }

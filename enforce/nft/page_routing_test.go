@@ -15,7 +15,7 @@ import (
 // TestThePageOnAStrictNode checks that visitors get the suspension page on a node with reverse path filters and a stateful firewall.
 // enforce/page/DESIGN.md describes cheaper designs that fail on such a node.
 func TestThePageOnAStrictNode(t *testing.T) {
-	h := newHolds(t)
+	h := newBlockBed(t)
 	h.Host.NS.Run("sysctl", "-qw", "net.ipv4.conf.all.rp_filter=1", "net.ipv4.conf.all.src_valid_mark=1", "net.ipv4.tcp_fwmark_accept=1")
 	h.Host.NS.RunInput(`table inet firewall {
 	chain prerouting { type filter hook prerouting priority 10; meta l4proto tcp fib saddr . mark . iif oif missing drop; }
@@ -32,7 +32,7 @@ func TestThePageOnAStrictNode(t *testing.T) {
 	h.getThePage("with DNAT", h.Routed, h.Outside)
 }
 
-func (h *holds) getThePage(when string, of *endpoint, visitors ...*endpoint) {
+func (h *blockBed) getThePage(when string, of *endpoint, visitors ...*endpoint) {
 	h.t.Helper()
 	for _, from := range visitors {
 		for _, v6 := range []bool{false, true} {
@@ -46,7 +46,7 @@ func (h *holds) getThePage(when string, of *endpoint, visitors ...*endpoint) {
 // TestPageRoutingRulesMatchNoPort checks that no routing rule matches a port, because such a rule slows down all routed packets. The test
 // starts with the rules that a killed agent of an earlier release leaves behind, which do match one.
 func TestPageRoutingRulesMatchNoPort(t *testing.T) {
-	h := newHolds(t)
+	h := newBlockBed(t)
 	for _, family := range []string{"-4", "-6"} {
 		h.Host.NS.RunInput(`rule add priority 10 fwmark 0x70616c02 dport 8079 table 0x70616c02
 rule add priority 10 fwmark 0x70616c02 dport 8081 table 0x70616c02

@@ -77,9 +77,9 @@ func TestSlowAPacketCostsTheSameBesideAThousandGuests(t *testing.T) {
 	}
 }
 
-// TestATapThatComesBackIsHeld: sets have interfaces by name. So a tap that is deleted and created again is blocked from its first frame,
+// TestATapThatComesBackIsBlocked: sets have interfaces by name. So a tap that is deleted and created again is blocked from its first frame,
 // without any action of the agent.
-func TestATapThatComesBackIsHeld(t *testing.T) {
+func TestATapThatComesBackIsBlocked(t *testing.T) {
 	host, from, to := benchBridge(t)
 	k := adopted(t, host)
 	var in int
@@ -142,7 +142,7 @@ func TestSlowListsAreSmall(t *testing.T) {
 			list = append(list, p.Masked())
 		}
 		s.put("feed", list)
-		s.hold("feed", fsm.Both)
+		s.block("feed", fsm.Both)
 		k := openLists(t, n)
 		bring(t, k, s.change())
 		l, _, _ := s.store.View().List("feed")

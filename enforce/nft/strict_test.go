@@ -19,7 +19,7 @@ import (
 // TestSlowStrictest puts blocks of several kinds on one guest and on the prefix around it. The strictest one must apply, and after it is
 // lifted the next one.
 func TestSlowStrictest(t *testing.T) {
-	h := newHolds(t)
+	h := newBlockBed(t)
 	around := targets(h.Blocked)["prefix"]
 	vm := fsm.Target{VM: h.Blocked.Name}
 	limit := h.commit(blocks(around, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 50}}})...)
@@ -77,7 +77,7 @@ func TestSlowStrictest(t *testing.T) {
 
 // TestTwoLimits: with two limits on one guest, each packet must be within both.
 func TestTwoLimits(t *testing.T) {
-	h := newHolds(t)
+	h := newBlockBed(t)
 	vm := fsm.Target{VM: h.Blocked.Name}
 	wide := h.commit(fsm.AddBlock{Target: vm, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: 400}}})
 	narrow := h.commit(fsm.AddBlock{Target: fsm.Target{Account: "acct-" + h.Blocked.Name},
@@ -108,7 +108,7 @@ func TestTwoLimits(t *testing.T) {
 // TestLimitCountsOnce: a packet that was counted on a bridge is not counted again in the node's routing stack. Otherwise it would reduce
 // the rate of routed packets.
 func TestLimitCountsOnce(t *testing.T) {
-	h := newHolds(t)
+	h := newBlockBed(t)
 	for _, on := range []int{0, 1} {
 		h.brNetfilter(on)
 		list := as("limit_out_b1_200packets", prefix("10.7.0.2"), prefix("10.8.0.2"))
@@ -125,7 +125,7 @@ func TestLimitCountsOnce(t *testing.T) {
 
 // TestSlowLimitInBits: the rate in bits counts the bytes of the network layer.
 func TestSlowLimitInBits(t *testing.T) {
-	h := newHolds(t)
+	h := newBlockBed(t)
 	const rate = 50_000 // bytes a second
 	for _, e := range []*endpoint{h.Blocked, h.Routed} {
 		for _, v6 := range []bool{false, true} {
@@ -134,7 +134,7 @@ func TestSlowLimitInBits(t *testing.T) {
 				if out {
 					f = h.Flow(e, h.Outside, v6)
 				}
-				held := h.commit(fsm.AddBlock{Target: fsm.Target{VM: e.Name}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 8 * rate}}})
+				added := h.commit(fsm.AddBlock{Target: fsm.Target{VM: e.Name}, Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: 8 * rate}}})
 				size := 20 + 8 + 16
 				if v6 {
 					size += 20
@@ -146,7 +146,7 @@ func TestSlowLimitInBits(t *testing.T) {
 				if got := f.Arrived(t, minBytes*95/100/size) * size; got > maxBytes {
 					t.Errorf("%v: %d bytes in %.2f s, want %d to %d", f, got, took, minBytes, maxBytes)
 				}
-				h.lift(held)
+				h.lift(added)
 			}
 		}
 	}
@@ -183,7 +183,7 @@ func ip6(next byte, payload []byte) []byte {
 // TestPortsCanBeRead: a blocked port is found behind a VLAN tag and behind extension headers. Packets whose port can't be read are dropped,
 // and those with other ports pass.
 func TestPortsCanBeRead(t *testing.T) {
-	h := newHolds(t)
+	h := newBlockBed(t)
 	h.brNetfilter(0) // br_netfilter would drop these packets, because they have no checksums
 	var out, in int
 	h.Blocked.NS.Do(func() (err error) { out, err = packetSocket("eth0"); return err })
@@ -226,12 +226,12 @@ func TestPortsCanBeRead(t *testing.T) {
 		if !arrives(true) {
 			t.Fatalf("%s: the frame is lost although nothing is blocked", c.name)
 		}
-		held := h.commit(fsm.AddBlock{Target: fsm.Target{VM: h.Blocked.Name},
+		added := h.commit(fsm.AddBlock{Target: fsm.Target{VM: h.Blocked.Name},
 			Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, Ports: []fsm.PortRange{{Protocol: 17, First: 7000, Last: 7000}}}})
 		if got := arrives(c.pass); got != c.pass {
 			t.Errorf("%s: passes %t, want %t", c.name, got, c.pass)
 		}
-		h.lift(held)
+		h.lift(added)
 	}
 }
 
@@ -245,19 +245,19 @@ func countEnding(socket int, frame []byte, limit int, expected bool) int {
 
 // TestSlowRedirectCutsConnections: a redirect ends existing connections of visitors to the guest, also those that the kernel tracks.
 func TestSlowRedirectCutsConnections(t *testing.T) {
-	h := newHolds(t)
+	h := newBlockBed(t)
 	h.Host.NS.RunInput("table inet other { chain c { type filter hook forward priority 0; ct state established accept; }; }", "nft", "-f", "-")
 	for _, e := range []*endpoint{h.Blocked, h.Routed} {
 		for name, target := range targets(e) {
 			s := newStreamAt(t, h.Outside, e, 80)
 			wait.Until(t, "the connection lives", func() bool { return s.back.Load() > 1000 })
-			held := h.commit(blocks(target, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Redirect}})...)
+			added := h.commit(blocks(target, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Redirect}})...)
 			there := s.there.Load()
 			time.Sleep(700 * time.Millisecond)        // TCP sends lost data again after 200 ms, and 400 ms later
 			if n := s.there.Load() - there; n > 100 { // at most the packets that were already on their way
 				t.Errorf("%s, redirected by its %s, received %d more bytes on an old connection, want at most 100", e.Name, name, n)
 			}
-			h.lift(held)
+			h.lift(added)
 			s.end()
 		}
 	}
@@ -265,7 +265,7 @@ func TestSlowRedirectCutsConnections(t *testing.T) {
 
 // TestSlowNeighboursOfTheRejected: a rejected or redirected guest still answers ARP and neighbour discovery. A dropped one does not.
 func TestSlowNeighboursOfTheRejected(t *testing.T) {
-	h := newHolds(t)
+	h := newBlockBed(t)
 	found := func() bool {
 		for _, a := range []string{h.Blocked.V4.String(), h.Blocked.V6.String()} {
 			h.Innocent.NS.Run("ip", "neigh", "del", a, "dev", "eth0")
@@ -283,25 +283,25 @@ func TestSlowNeighboursOfTheRejected(t *testing.T) {
 		}
 	}
 	for kind, want := range map[fsm.Kind]bool{fsm.Reject: true, fsm.Redirect: true, fsm.Drop: false} {
-		held := h.commit(fsm.AddBlock{Target: fsm.Target{VM: h.Blocked.Name}, Terms: fsm.Terms{Kind: kind}})
+		added := h.commit(fsm.AddBlock{Target: fsm.Target{VM: h.Blocked.Name}, Terms: fsm.Terms{Kind: kind}})
 		if got := found(); got != want {
 			t.Errorf("%s: found by its neighbour: %t", kind, got)
 		}
 		restore()
-		h.lift(held)
+		h.lift(added)
 	}
 }
 
 // TestElsewhere: if a redirected guest runs on another node, this node lets requests to the guest pass, and the answers that the other node
 // gives. If the guest runs here, its own answers are dropped.
 func TestElsewhere(t *testing.T) {
-	h := newHolds(t)
+	h := newBlockBed(t)
 	h.brNetfilter(0)
 	target := targets(h.Blocked)["address"]
 	here := h.local.NICs
 	h.local.NICs = here.Without(h.Blocked.Name)
 	defer serveText(h.t, h.Blocked, 80, "served there")()
-	held := h.commit(blocks(target, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Redirect}})...)
+	added := h.commit(blocks(target, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Redirect}})...)
 	// The guest's port of the bridge stands for the port that leads to the other node. The server behind it answers as that node would.
 	if got, err := get(t.Context(), h.Innocent, h.Blocked, false); err != nil || got != "served there" {
 		t.Errorf("a guest elsewhere: %q, %v", got, err)
@@ -332,13 +332,13 @@ func TestElsewhere(t *testing.T) {
 			t.Errorf("an answer of a guest that is here passes from 52:54:00:00:00:%02x", source)
 		}
 	}
-	h.lift(held)
+	h.lift(added)
 }
 
 // TestProtectedVM: a protected VM loses no packets because of blocks on its account or on the network around it, or because another VM uses
 // its hardware address.
 func TestProtectedVM(t *testing.T) {
-	h := newHolds(t)
+	h := newBlockBed(t)
 	h.commit(fsm.DeclareVM{ID: h.Innocent.Name, Owner: "acct-" + h.Blocked.Name})
 	for _, kind := range []fsm.Kind{fsm.Drop, fsm.Reject, fsm.Redirect} {
 		var ops []fsm.Op
@@ -349,10 +349,10 @@ func TestProtectedVM(t *testing.T) {
 		} {
 			ops = append(ops, fsm.AddBlock{Target: target, Terms: fsm.Terms{Kind: kind}, Force: true})
 		}
-		held := h.commit(ops...)
+		added := h.commit(ops...)
 		h.commit(fsm.PutProtected{VM: h.Innocent.Name})
 		h.checkCut("a guarded VM among those held: "+string(kind), towards(h.Blocked, fsm.Both))
-		h.lift(held)
+		h.lift(added)
 		h.commit(fsm.DeleteProtected{VM: h.Innocent.Name})
 	}
 	h.commit(fsm.PutProtected{VM: h.Innocent.Name})
@@ -362,9 +362,9 @@ func TestProtectedVM(t *testing.T) {
 	h.lift(thief)
 	h.local.NICs = h.local.NICs.Without("thief")
 	h.commit(fsm.DeleteProtected{VM: h.Innocent.Name})
-	held := h.commit(fsm.AddBlock{Target: fsm.Target{Account: "acct-" + h.Blocked.Name}})
+	added := h.commit(fsm.AddBlock{Target: fsm.Target{Account: "acct-" + h.Blocked.Name}})
 	h.checkCut("not guarded any more", func(f *flow) bool {
 		return towards(h.Blocked, fsm.Both)(f) || towards(h.Innocent, fsm.Both)(f)
 	})
-	h.lift(held)
+	h.lift(added)
 }

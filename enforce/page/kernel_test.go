@@ -42,12 +42,12 @@ func redirected(ctx context.Context) (err error) {
 		}
 	}
 	asked := make(chan netip.Addr, 10)
-	s, err := New(Options{Lookup: func(a netip.Addr) (Hold, bool) {
+	s, err := New(Options{Lookup: func(a netip.Addr) (Redirect, bool) {
 		if a.IsLoopback() { // the node's own address
-			return Hold{}, false
+			return Redirect{}, false
 		}
 		asked <- a
-		return Hold{Title: "it was " + a.String()}, true
+		return Redirect{Title: "it was " + a.String()}, true
 	}})
 	if err != nil {
 		return err

@@ -19,8 +19,8 @@ import (
 	"time"
 )
 
-// Hold is what a visitor of a redirected address gets.
-type Hold struct {
+// Redirect is what a visitor of a redirected address gets.
+type Redirect struct {
 	// To is the HTTP server that answers. Without one, and while it does not answer, visitors get the page.
 	To netip.AddrPort
 	// The content of the page. Text is plain text with line breaks. Link is an http or https URL, or empty.
@@ -33,7 +33,7 @@ type Hold struct {
 type Options struct {
 	// Lookup returns the block of the address that a visitor called, and false if that address is not redirected any more. It is called for
 	// every request, concurrently.
-	Lookup func(wanted netip.Addr) (Hold, bool)
+	Lookup func(wanted netip.Addr) (Redirect, bool)
 	Logger *slog.Logger
 
 	// For these, 0 stands for the default.
@@ -111,18 +111,18 @@ type wantedKey struct{}
 // ServeHTTP answers one request.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	c, ok := r.Context().Value(wantedKey{}).(*conn)
-	var hold Hold
+	var redirect Redirect
 	if ok {
-		hold, ok = s.opts.Lookup(c.wanted.Addr())
+		redirect, ok = s.opts.Lookup(c.wanted.Addr())
 	}
 	if !ok {
 		// The block was lifted a moment ago: the next connection goes to the real server.
 		panic(http.ErrAbortHandler) //nolint:forbidigo // net/http's own way to close without an answer
 	}
-	if hold.To.IsValid() && s.forward(w, r, hold) {
+	if redirect.To.IsValid() && s.forward(w, r, redirect) {
 		return
 	}
-	hold.ServeHTTP(w, r)
+	redirect.ServeHTTP(w, r)
 }
 
 //go:embed page.html
@@ -135,9 +135,9 @@ var style string
 var document = sync.OnceValue(func() *template.Template { return template.Must(template.New("page").Parse(source)) })
 
 // ServeHTTP answers any request with the page.
-func (hold Hold) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (redirect Redirect) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var b strings.Builder
-	if document().Execute(&b, map[string]any{"Hold": hold, "Style": template.CSS(style)}) != nil {
+	if document().Execute(&b, map[string]any{"Redirect": redirect, "Style": template.CSS(style)}) != nil {
 		w.WriteHeader(http.StatusServiceUnavailable)
 		return
 	}

@@ -47,8 +47,8 @@ func serve(t *testing.T, o Options) (address string) {
 	return l.Addr().String()
 }
 
-func always(h Hold) func(netip.Addr) (Hold, bool) {
-	return func(a netip.Addr) (Hold, bool) { return h, a == site }
+func always(h Redirect) func(netip.Addr) (Redirect, bool) {
+	return func(a netip.Addr) (Redirect, bool) { return h, a == site }
 }
 
 func dial(t *testing.T, address string) net.Conn {
@@ -88,7 +88,7 @@ func get(path string) string {
 }
 
 func TestThePage(t *testing.T) {
-	address := serve(t, Options{Lookup: always(Hold{
+	address := serve(t, Options{Lookup: always(Redirect{
 		Title: "Suspended <b>", Text: "Please pay.\n<script>alert(1)</script>", Link: "https://pay.example/?a=1&b=2",
 	})})
 	for _, request := range []string{
@@ -124,7 +124,7 @@ func TestThePage(t *testing.T) {
 	if res, body := ask(t, address, "HEAD / HTTP/1.1\r\nHost: a\r\n\r\n"); res.StatusCode != http.StatusServiceUnavailable || body != "" {
 		t.Errorf("HEAD: %d %q", res.StatusCode, body)
 	}
-	address = serve(t, Options{Lookup: always(Hold{Title: "x", Link: "javascript:alert(1)"})})
+	address = serve(t, Options{Lookup: always(Redirect{Title: "x", Link: "javascript:alert(1)"})})
 	if _, body := ask(t, address, get("/")); strings.Contains(body, `href="javascript:`) {
 		t.Errorf("a link that is a script:\n%s", body)
 	}
@@ -139,12 +139,12 @@ func silent(t *testing.T, c net.Conn) {
 }
 
 func TestNoAnswerForOthers(t *testing.T) {
-	lookup := always(Hold{Title: "x"})
+	lookup := always(Redirect{Title: "x"})
 	direct := serve(t, Options{Lookup: lookup, wanted: func(net.Conn) (netip.AddrPort, error) { return netip.AddrPort{}, errNotRedirected }})
 	c := dial(t, direct)
 	_, _ = io.WriteString(c, get("/")) // it may be closed already
 	silent(t, c)
-	lifted := serve(t, Options{Lookup: func(netip.Addr) (Hold, bool) { return Hold{}, false }})
+	lifted := serve(t, Options{Lookup: func(netip.Addr) (Redirect, bool) { return Redirect{}, false }})
 	c = dial(t, lifted)
 	_, _ = io.WriteString(c, get("/"))
 	silent(t, c)
@@ -166,7 +166,7 @@ func TestAnotherServerAnswers(t *testing.T) {
 	}))
 	defer backend.Close()
 	to := netip.MustParseAddrPort(backend.Listener.Addr().String())
-	address := serve(t, Options{Lookup: always(Hold{To: to, Title: "fallback"})})
+	address := serve(t, Options{Lookup: always(Redirect{To: to, Title: "fallback"})})
 	res, body := ask(t, address, "POST /pay?x=1 HTTP/1.1\r\nHost: shop.example\r\nX-Forwarded-For: 1.2.3.4\r\nUpgrade: websocket\r\nConnection: Upgrade\r\nContent-Length: 3\r\n\r\nabc")
 	if res.StatusCode != http.StatusPaymentRequired || res.Header.Get("X-Backend") != "yes" || body != "POST /pay?x=1 abc" {
 		t.Errorf("%d %q", res.StatusCode, body)
@@ -195,7 +195,7 @@ func TestThePageStandsInForAServer(t *testing.T) {
 	defer mute.Close()
 	for name, to := range map[string]netip.AddrPort{"down": down, "mute": netip.MustParseAddrPort(mute.Addr().String())} {
 		var logged strings.Builder
-		address := serve(t, Options{Lookup: always(Hold{To: to, Title: "stands in"}), Timeout: 2 * time.Second,
+		address := serve(t, Options{Lookup: always(Redirect{To: to, Title: "stands in"}), Timeout: 2 * time.Second,
 			Logger: slog.New(slog.NewTextHandler(&logged, nil))})
 		for range 3 {
 			if res, body := ask(t, address, get("/")); res.StatusCode != http.StatusServiceUnavailable || !strings.Contains(body, "stands in") {
@@ -237,9 +237,9 @@ func TestComplaints(t *testing.T) {
 func TestNoCircle(t *testing.T) {
 	var to atomic.Pointer[netip.AddrPort]
 	var asked atomic.Int64
-	address := serve(t, Options{Lookup: func(netip.Addr) (Hold, bool) {
+	address := serve(t, Options{Lookup: func(netip.Addr) (Redirect, bool) {
 		asked.Add(1)
-		return Hold{To: *to.Load(), Title: "end of the circle"}, true
+		return Redirect{To: *to.Load(), Title: "end of the circle"}, true
 	}})
 	self := netip.MustParseAddrPort(address)
 	to.Store(&self)
@@ -253,7 +253,7 @@ func TestNoCircle(t *testing.T) {
 }
 
 func TestLimits(t *testing.T) {
-	address := serve(t, Options{Lookup: always(Hold{Title: "x"}), MaxPerGuest: 3, Timeout: time.Second})
+	address := serve(t, Options{Lookup: always(Redirect{Title: "x"}), MaxPerGuest: 3, Timeout: time.Second})
 	var idle []net.Conn
 	for range 3 {
 		idle = append(idle, dial(t, address))

@@ -54,10 +54,10 @@ func (s *Server) newProxy() http.Handler {
 }
 
 // forward lets another server answer. If that is not possible it returns false and has answered nothing.
-func (s *Server) forward(w http.ResponseWriter, r *http.Request, hold Hold) bool {
+func (s *Server) forward(w http.ResponseWriter, r *http.Request, redirect Redirect) bool {
 	if r.Header.Get(marker) != "" {
 		// Any visitor can send the header: it must not fill the log.
-		s.opts.Logger.Debug("refused to forward a request that was already forwarded", "to", hold.To)
+		s.opts.Logger.Debug("refused to forward a request that was already forwarded", "to", redirect.To)
 		return false
 	}
 	if r.Method == http.MethodConnect {
@@ -65,15 +65,15 @@ func (s *Server) forward(w http.ResponseWriter, r *http.Request, hold Hold) bool
 	}
 	ctx, cancel := context.WithTimeout(r.Context(), s.opts.Timeout)
 	defer cancel()
-	f := &forwarded{to: hold.To}
+	f := &forwarded{to: redirect.To}
 	out := r.WithContext(context.WithValue(ctx, forwardKey{}, f))
 	out.Header = r.Header.Clone()
 	out.Header.Del("Upgrade") // a connection of another protocol would outlive every limit
 	out.Body = http.MaxBytesReader(w, r.Body, maxBodyBytes)
 	s.proxy.ServeHTTP(w, out)
 	if f.failed != nil && r.Context().Err() == nil {
-		if due, more := s.complaints.due(hold.To, time.Now()); due {
-			s.opts.Logger.Warn("the server of a redirect does not answer; visitors get the page", "to", hold.To, "err", f.failed,
+		if due, more := s.complaints.due(redirect.To, time.Now()); due {
+			s.opts.Logger.Warn("the server of a redirect does not answer; visitors get the page", "to", redirect.To, "err", f.failed,
 				"visitors_since_the_last_warning", more)
 		}
 	}

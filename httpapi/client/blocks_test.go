@@ -14,7 +14,7 @@ import (
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
-func TestHolds(t *testing.T) {
+func TestBlockKinds(t *testing.T) {
 	f := apitest.New(t, "n2")
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
 	c, x := clientOf(t, f, nil, client.Options{}), ctx(t, wait.Patience)

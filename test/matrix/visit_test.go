@@ -72,7 +72,7 @@ func bridgePorts(t testing.TB, ns netNS) map[string]fsm.MAC {
 // servePage serves the page for redirected visitors on the first node.
 func (b *bed) servePage(port int) {
 	b.t.Helper()
-	server, err := page.New(page.Options{Lookup: func(netip.Addr) (page.Hold, bool) { return page.Hold{Title: "suspended"}, true }})
+	server, err := page.New(page.Options{Lookup: func(netip.Addr) (page.Redirect, bool) { return page.Redirect{Title: "suspended"}, true }})
 	if err != nil {
 		b.t.Fatal(err)
 	}

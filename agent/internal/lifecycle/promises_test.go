@@ -306,8 +306,8 @@ func (h *hoster) blocking(s *server) (blocks []*fsm.Block) {
 	view := h.View()
 	vm, _ := view.VM(s.id)
 	packet := fsm.Packet{Src: netip.MustParseAddr(s.address), Dst: netip.MustParseAddr("203.0.113.9"), Protocol: 6, DstPort: 25}
-	for _, hold := range enforce.Explain(view, featuretest.Current(view, map[string][]fsm.NIC{s.id: vm.NICs}).Local, packet).Holds {
-		if b, _ := view.Block(hold.Block); hold.Treats {
+	for _, block := range enforce.Explain(view, featuretest.Current(view, map[string][]fsm.NIC{s.id: vm.NICs}).Local, packet).Holds {
+		if b, _ := view.Block(block.Block); block.Treats {
 			blocks = append(blocks, b)
 		}
 	}

@@ -25,8 +25,8 @@ import (
 	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
-// holds is the testbed with a replicated state. The guest of each endpoint is a VM with an account.
-type holds struct {
+// blockBed is the testbed with a replicated state. The guest of each endpoint is a VM with an account.
+type blockBed struct {
 	*testbed
 	t        *testing.T
 	store    *fsm.Store
@@ -39,10 +39,10 @@ type holds struct {
 
 const pagePort = 8081
 
-func newHolds(t *testing.T) *holds {
+func newBlockBed(t *testing.T) *blockBed {
 	t.Helper()
 	b := newTestbed(t)
-	h := &holds{testbed: b, t: t, store: fsm.NewStore(), compiler: enforce.NewCompiler(), kernel: adopted(t, b.Host.NS)}
+	h := &blockBed{testbed: b, t: t, store: fsm.NewStore(), compiler: enforce.NewCompiler(), kernel: adopted(t, b.Host.NS)}
 	br0 := mac("52:54:00:00:07:01").MAC
 	h.local = enforce.Local{
 		Node: "n1", PagePort: pagePort,
@@ -84,7 +84,7 @@ func serve(t *testing.T, e *endpoint, port int, network string) {
 }
 
 // commit applies ops as one log entry, updates the kernel, and returns the resulting blocks.
-func (h *holds) commit(ops ...fsm.Op) []*fsm.Block {
+func (h *blockBed) commit(ops ...fsm.Op) []*fsm.Block {
 	h.t.Helper()
 	h.index++
 	data, err := fsmtest.Marshal(fsm.Command{Time: time.Unix(int64(h.index), 0), Actor: "test", Op: fsm.Batch{Ops: ops}})
@@ -116,7 +116,7 @@ func (h *holds) commit(ops ...fsm.Op) []*fsm.Block {
 	return blocks
 }
 
-func (h *holds) lift(blocks []*fsm.Block) {
+func (h *blockBed) lift(blocks []*fsm.Block) {
 	h.t.Helper()
 	var ops []fsm.Op
 	for _, b := range blocks {
@@ -150,7 +150,7 @@ func blocks(targets []fsm.Target, like fsm.AddBlock) []fsm.Op {
 }
 
 // checkCut sends packets on every path. Those that are not blocked must arrive, and no others.
-func (h *holds) checkCut(what string, isCut func(*flow) bool) {
+func (h *blockBed) checkCut(what string, isCut func(*flow) bool) {
 	h.t.Helper()
 	flows := h.EveryPath()
 	for _, f := range flows {
@@ -190,13 +190,13 @@ func connect(from, to *endpoint, v6 bool, port int) (err error) {
 	return err
 }
 
-// eachHold runs a check for a bridged and a routed guest, blocked by every kind of target and in every direction. Each block must count the
-// packets that it drops, and after it is lifted nothing may be left in the kernel.
-func eachHold(t *testing.T, like fsm.AddBlock, directions []fsm.Direction,
-	check func(h *holds, what string, e *endpoint, held []*fsm.Block)) {
+// eachBlock runs a check for a bridged and a routed guest, blocked by every kind of target and in every direction. Each block must count
+// the packets that it drops, and after it is lifted nothing may be left in the kernel.
+func eachBlock(t *testing.T, like fsm.AddBlock, directions []fsm.Direction,
+	check func(h *blockBed, what string, e *endpoint, added []*fsm.Block)) {
 	for _, on := range []int{0, 1} {
 		t.Run(fmt.Sprintf("br_netfilter=%d", on), func(t *testing.T) {
-			h := newHolds(t)
+			h := newBlockBed(t)
 			h.brNetfilter(on)
 			h.checkCut("before", func(*flow) bool { return false })
 			for _, e := range []*endpoint{h.Blocked, h.Routed} {
@@ -204,10 +204,10 @@ func eachHold(t *testing.T, like fsm.AddBlock, directions []fsm.Direction,
 					for _, d := range directions {
 						like.Direction = d
 						what := fmt.Sprintf("%s %s of the %s guest held by its %s", like.Kind, d, e.Name, name)
-						held := h.commit(blocks(target, like)...)
-						check(h, what, e, held)
-						h.checkCounted(what, held)
-						h.lift(held)
+						added := h.commit(blocks(target, like)...)
+						check(h, what, e, added)
+						h.checkCounted(what, added)
+						h.lift(added)
 						h.checkCut("after "+what, func(*flow) bool { return false })
 					}
 				}
@@ -220,15 +220,15 @@ func eachHold(t *testing.T, like fsm.AddBlock, directions []fsm.Direction,
 	}
 }
 
-func (h *holds) brNetfilter(on int) {
+func (h *blockBed) brNetfilter(on int) {
 	h.Host.NS.Run("sysctl", "-qw", fmt.Sprintf("net.bridge.bridge-nf-call-iptables=%d", on),
 		fmt.Sprintf("net.bridge.bridge-nf-call-ip6tables=%d", on))
 }
 
 // checkCounted checks that each block has counted the packets that it dropped.
-func (h *holds) checkCounted(what string, held []*fsm.Block) {
+func (h *blockBed) checkCounted(what string, added []*fsm.Block) {
 	h.t.Helper()
-	for _, b := range held {
+	for _, b := range added {
 		counters, err := h.kernel.Counters(h.t.Context(), h.compiler.ElementsOf(b.ID))
 		if err != nil {
 			h.t.Fatal(err)
@@ -246,18 +246,19 @@ func (h *holds) checkCounted(what string, held []*fsm.Block) {
 
 var anyDirection = []fsm.Direction{fsm.Both, fsm.In, fsm.Out}
 
-func TestDropHolds(t *testing.T) {
-	eachHold(t, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Drop}}, anyDirection, func(h *holds, what string, e *endpoint, held []*fsm.Block) {
-		h.checkCut(what, towards(e, held[0].Direction))
+func TestDropBlocks(t *testing.T) {
+	eachBlock(t, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Drop}}, anyDirection, func(h *blockBed, what string, e *endpoint,
+		added []*fsm.Block) {
+		h.checkCut(what, towards(e, added[0].Direction))
 	})
 }
 
-// TestPortHolds blocks the port of the datagrams on all paths, and nothing else.
-func TestPortHolds(t *testing.T) {
+// TestPortBlocks blocks the port of the datagrams on all paths, and nothing else.
+func TestPortBlocks(t *testing.T) {
 	like := fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Ports,
 		Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}, {Protocol: 17, First: 6990, Last: 7010}}}}
-	eachHold(t, like, anyDirection, func(h *holds, what string, e *endpoint, held []*fsm.Block) {
-		h.checkCut(what, towards(e, held[0].Direction))
+	eachBlock(t, like, anyDirection, func(h *blockBed, what string, e *endpoint, added []*fsm.Block) {
+		h.checkCut(what, towards(e, added[0].Direction))
 		for _, v6 := range []bool{false, true} {
 			if err := errors.Join(connect(h.Outside, e, v6, 7001), connect(e, h.Innocent, v6, 7001)); err != nil {
 				t.Errorf("%s: a port that is not held: %v", what, err)
@@ -266,14 +267,15 @@ func TestPortHolds(t *testing.T) {
 	})
 }
 
-// TestRejectHolds: connections from and to a blocked guest are refused at once, and others succeed.
-func TestRejectHolds(t *testing.T) {
-	eachHold(t, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Reject}}, anyDirection, func(h *holds, what string, e *endpoint, held []*fsm.Block) {
-		h.checkCut(what, towards(e, held[0].Direction))
+// TestRejectBlocks: connections from and to a blocked guest are refused at once, and others succeed.
+func TestRejectBlocks(t *testing.T) {
+	eachBlock(t, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Reject}}, anyDirection, func(h *blockBed, what string, e *endpoint,
+		added []*fsm.Block) {
+		h.checkCut(what, towards(e, added[0].Direction))
 		for _, v6 := range []bool{false, true} {
 			for _, from := range []*endpoint{h.Innocent, h.Outside, h.Host} {
 				for _, f := range []*flow{h.Flow(from, e, v6), h.Flow(e, from, v6)} {
-					if !towards(e, held[0].Direction)(f) {
+					if !towards(e, added[0].Direction)(f) {
 						continue
 					}
 					err := connect(f.From, f.To, v6, 7001)
@@ -289,13 +291,13 @@ func TestRejectHolds(t *testing.T) {
 	})
 }
 
-// TestSlowLimitHolds sends far more than the allowed rate, in both directions and for IPv4 and IPv6 at the same time. The received rate
+// TestSlowLimitBlocks sends far more than the allowed rate, in both directions and for IPv4 and IPv6 at the same time. The received rate
 // must be the allowed one: if a packet was counted twice, it would be half of that.
-func TestSlowLimitHolds(t *testing.T) {
+func TestSlowLimitBlocks(t *testing.T) {
 	const rate, burst = 100, 100
-	eachHold(t, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: rate}}}, anyDirection,
-		func(h *holds, what string, e *endpoint, held []*fsm.Block) {
-			isLimited := towards(e, held[0].Direction)
+	eachBlock(t, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Packets: rate}}}, anyDirection,
+		func(h *blockBed, what string, e *endpoint, added []*fsm.Block) {
+			isLimited := towards(e, added[0].Direction)
 			start := time.Now()
 			flows := h.EveryPath()
 			for range 10 {
@@ -316,7 +318,7 @@ func TestSlowLimitHolds(t *testing.T) {
 				clear(got)
 				for _, f := range flows {
 					if isLimited(f) {
-						b := bucket{fsm.Out, f.V6 && len(held) > 1} // a single block has one rate for IPv4 and IPv6 together
+						b := bucket{fsm.Out, f.V6 && len(added) > 1} // a single block has one rate for IPv4 and IPv6 together
 						if f.To == e {
 							b.direction = fsm.In
 						}
@@ -335,7 +337,7 @@ func TestSlowLimitHolds(t *testing.T) {
 			took := time.Since(start).Seconds()
 			for b, n := range got {
 				allowed := burst + int(rate*took)
-				if held[0].Target.Prefix.IsValid() {
+				if added[0].Target.Prefix.IsValid() {
 					allowed *= 2 // on bridges and in the routing stack, addresses are counted separately
 				}
 				if n > allowed+burst/10 {
@@ -345,10 +347,10 @@ func TestSlowLimitHolds(t *testing.T) {
 		})
 }
 
-// TestRedirectHolds: visitors get the page, and all other packets are dropped.
-func TestRedirectHolds(t *testing.T) {
-	eachHold(t, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Redirect}}, []fsm.Direction{fsm.Both},
-		func(h *holds, what string, e *endpoint, held []*fsm.Block) {
+// TestRedirectBlocks: visitors get the page, and all other packets are dropped.
+func TestRedirectBlocks(t *testing.T) {
+	eachBlock(t, fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Redirect}}, []fsm.Direction{fsm.Both},
+		func(h *blockBed, what string, e *endpoint, added []*fsm.Block) {
 			stop := h.servePage()
 			defer stop()
 			for _, v6 := range []bool{false, true} {
@@ -359,14 +361,14 @@ func TestRedirectHolds(t *testing.T) {
 					}
 				}
 			}
-			h.checkCut(what, towards(e, held[0].Direction))
+			h.checkCut(what, towards(e, added[0].Direction))
 		})
 }
 
 // TestWithoutThePageNoVisitorReachesTheGuest: while the agent does not run, nothing delivers visitors' packets to the node. They have the
 // port of the page by then, on which the guest may listen as well.
 func TestWithoutThePageNoVisitorReachesTheGuest(t *testing.T) {
-	h := newHolds(t)
+	h := newBlockBed(t)
 	for _, e := range []*endpoint{h.Blocked, h.Routed} {
 		h.commit(blocks(targets(e)["VM"], fsm.AddBlock{Terms: fsm.Terms{Kind: fsm.Redirect}})...)
 		nft := func(command string) (out []byte) {
@@ -384,7 +386,7 @@ func TestWithoutThePageNoVisitorReachesTheGuest(t *testing.T) {
 }
 
 // servePage serves a simple version of the node's page.
-func (h *holds) servePage() (stop func()) {
+func (h *blockBed) servePage() (stop func()) {
 	h.t.Helper()
 	var listeners []net.Listener
 	h.Host.NS.Do(func() (err error) {

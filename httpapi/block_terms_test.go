@@ -65,7 +65,7 @@ func TestFieldsOfABlock(t *testing.T) {
 }
 
 // A refusal names the wrong field and says what it may have, and nothing is blocked.
-func TestBadHolds(t *testing.T) {
+func TestBadTerms(t *testing.T) {
 	f := newFleet(t)
 	f.RunVM("vm-1", "web", "n1", "192.0.2.7")
 	f.Apply(fsm.PutAccount{ID: "acct-42", DoNotBlockUntil: time.Now().Add(time.Hour)})
@@ -334,7 +334,7 @@ func TestCommandsSayFromWhere(t *testing.T) {
 	}
 }
 
-func TestEventsOfHolds(t *testing.T) {
+func TestEventsOfBlocks(t *testing.T) {
 	f := newFleet(t)
 	s := newServer(t, f)
 	f.Apply(fsm.PutAccount{ID: "acct-42", Note: "x"})
