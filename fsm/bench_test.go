@@ -102,7 +102,7 @@ func BenchmarkLiftBlock(b *testing.B) {
 	}
 }
 
-func BenchmarkHolding(b *testing.B) {
+func BenchmarkApplyingTo(b *testing.B) {
 	v := fleet(b, 10_000, 100_000).View()
 	vm, _ := v.VM("vm-00000500")
 	b.ReportAllocs()

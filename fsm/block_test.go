@@ -172,7 +172,7 @@ func TestLiftedBlocksAreForgottenOldestFirst(t *testing.T) {
 	}
 }
 
-func TestHolding(t *testing.T) {
+func TestApplyingTo(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
 	log.ok(t, running("v1", "n1", 1, "203.0.113.5", "2001:db8::5"))

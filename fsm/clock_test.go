@@ -141,7 +141,7 @@ func TestEndingAnExemptionStartsNoBlockEarlyWhileTheStateIsAhead(t *testing.T) {
 	}
 }
 
-func TestExemptionsHoldThroughAWrongClock(t *testing.T) {
+func TestExemptionsOutlastAWrongClock(t *testing.T) {
 	account := Target{Account: "a"}
 	for _, subject := range []Target{account, {VM: "vm1"}} {
 		for _, blockedBefore := range []bool{false, true} {

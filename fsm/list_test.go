@@ -93,7 +93,7 @@ func TestPatchingCutsOut(t *testing.T) {
 	}
 }
 
-func TestAListThatIsHeldStays(t *testing.T) {
+func TestABlockedListStays(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
 	log.ok(t, DeclareVM{ID: "v1", Addresses: []netip.Prefix{prefix("192.0.2.9/32")}})
@@ -106,8 +106,8 @@ func TestAListThatIsHeldStays(t *testing.T) {
 	b := log.ok(t, AddBlock{Target: Target{List: "feed"}, Terms: Terms{Direction: In}}).Block
 	log.refused(t, DeleteList{Name: "feed"}, CodeConflict, "name")
 	vm, _ := s.View().VM("v1")
-	if held := s.View().ApplyingTo(vm); len(held) != 1 || held[0].ID != b.ID {
-		t.Errorf("the VM on the list is held by %v", held)
+	if applying := s.View().ApplyingTo(vm); len(applying) != 1 || applying[0].ID != b.ID {
+		t.Errorf("the VM on the list is held by %v", applying)
 	}
 	if i, _ := s.View().Impact(Target{List: "feed"}); i.CountVMs != 1 {
 		t.Errorf("the list touches %d VMs, want 1", i.CountVMs)
@@ -324,9 +324,9 @@ func TestADamagedListIsFound(t *testing.T) {
 	}
 }
 
-// TestAHeldListDoesNotBecomeWideByItself: a blocked list can't grow beyond the limits for addresses or VMs, neither by a patch nor by an
+// TestABlockedListDoesNotBecomeWideByItself: a blocked list can't grow beyond the limits for addresses or VMs, neither by a patch nor by an
 // upload. With force it can. A limit that the list exceeds no longer applies to later changes.
-func TestAHeldListDoesNotBecomeWideByItself(t *testing.T) {
+func TestABlockedListDoesNotBecomeWideByItself(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
 	settings := DefaultSettings()

@@ -384,23 +384,23 @@ func (m *model) forget() {
 	m.emit(Event{Type: EventBlockForgotten, Block: &oldest})
 }
 
-func (m *model) holding(vm VM) []Block {
+func (m *model) applyingTo(vm VM) []Block {
 	var out []Block
 	for _, b := range m.blocks {
 		if b.State != BlockActive {
 			continue
 		}
-		holds := false
+		applies := false
 		for _, other := range m.vms {
 			if other.ID == vm.ID || m.share(vm, other) {
-				holds = holds || b.Target.VM == other.ID || other.Owner != "" && b.Target.Account == other.Owner
+				applies = applies || b.Target.VM == other.ID || other.Owner != "" && b.Target.Account == other.Owner
 			}
 		}
 		for _, p := range vm.AllAddresses() {
 			protected := slices.ContainsFunc(m.protectedPrefixes(), func(g netip.Prefix) bool { return inside(p, g) })
-			holds = holds || b.Target.Prefix.IsValid() && b.Target.Prefix.Overlaps(p) && !protected
+			applies = applies || b.Target.Prefix.IsValid() && b.Target.Prefix.Overlaps(p) && !protected
 		}
-		if holds {
+		if applies {
 			out = append(out, b)
 		}
 	}

@@ -27,7 +27,7 @@ func TestRetiredNodeLosesItsVMsAloud(t *testing.T) {
 	l.ok(t, ObserveVM{ID: "v3", Node: "n2", Phase: PhaseIncoming, Epoch: 2}) // migrating to n2
 	l.ok(t, running("v4", "n2", 1, "203.0.113.8"))
 	l.ok(t, ObserveVM{ID: "v4", Node: "n3", Phase: PhaseIncoming, Epoch: 2}) // migrating from n2
-	held := l.ok(t, onVM("v1")).Block
+	block := l.ok(t, onVM("v1")).Block
 
 	l.refusedSaying(t, RetireNode{ID: "n2"}, CodeConflict, "id", "drain it first")
 	if n := l.ok(t, DrainNode{ID: "n2"}).Node; n.State != NodeDrained || !n.Member() {
@@ -49,7 +49,7 @@ func TestRetiredNodeLosesItsVMsAloud(t *testing.T) {
 	if lost := slices.Collect(s.View().Lost()); len(lost) != 3 || lost[0].Node != "n2" {
 		t.Errorf("lost: %+v", lost)
 	}
-	if vm, _ := s.View().VM("v1"); !slices.Contains(s.View().ApplyingTo(vm), held) {
+	if vm, _ := s.View().VM("v1"); !slices.Contains(s.View().ApplyingTo(vm), block) {
 		t.Error("a lost VM is not held any more")
 	}
 	all, _ := s.View().AuditSince(0)
@@ -122,7 +122,7 @@ func TestANewEpochMeansNothingOld(t *testing.T) {
 	if _, known := s.View().JoinToken("t9"); known {
 		t.Error("a join token from before the new epoch is still valid")
 	}
-	if _, held := s.View().Block(old.ID); !held {
+	if _, block := s.View().Block(old.ID); !block {
 		t.Error("a block from before the new epoch is missing")
 	}
 	number, _ := ParseBlockID(old.ID)

@@ -130,21 +130,21 @@ func (v *View) BlockCounts() map[string]int {
 		if p := b.Target.Prefix; p.IsSingleIP() && !ours().Contains(p.Addr()) { // most blocks are bans of strangers
 			continue
 		}
-		held := map[string]bool{}
+		affected := map[string]bool{}
 		for vm := range v.vmsIn(b.Target) {
 			if b.Excepts(Target{VM: vm.ID}) {
 				continue
 			}
 			if b.Target.VM != "" || b.Target.Account != "" {
-				held[vm.ID] = true
+				affected[vm.ID] = true
 				for other := range v.CutWith(vm) {
-					held[other.ID] = true
+					affected[other.ID] = true
 				}
 			} else if v.reaches(b, v.freeAddresses(vm)...) {
-				held[vm.ID] = true
+				affected[vm.ID] = true
 			}
 		}
-		for id := range held {
+		for id := range affected {
 			counts[id]++
 		}
 	}

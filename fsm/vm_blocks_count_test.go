@@ -5,7 +5,7 @@ import (
 	"testing"
 )
 
-func TestHoldCountsCountsWhatHoldingSays(t *testing.T) {
+func TestBlockCountsAgreesWithApplyingTo(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
 	log.ok(t, running("v1", "n1", 1, "203.0.113.5", "203.0.113.6", "2001:db8::5"))

@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/internal/testutil/cputime"
 )
 
-func held(ids []*Block) (out []string) {
+func idsOf(ids []*Block) (out []string) {
 	for _, b := range ids {
 		out = append(out, b.ID)
 	}
@@ -31,30 +31,30 @@ func TestReasonsLiftOnlyThemselves(t *testing.T) {
 		t.Errorf("lifted %+v", got.Items)
 	}
 	vm, _ := s.View().VM("v1")
-	if ids := held(s.View().ApplyingTo(vm)); !slices.Equal(ids, []string{"b2", "b4"}) {
+	if ids := idsOf(s.View().ApplyingTo(vm)); !slices.Equal(ids, []string{"b2", "b4"}) {
 		t.Errorf("v1 is blocked by %v, want b2 (on its account, for abuse) and b4 (on the VM itself)", ids)
 	}
 	log.refused(t, LiftReason{Target: Target{Account: "acct-42"}, Reason: ReasonUnpaid}, CodeNotFound, "reason")
 }
 
-// TestAnAccountHoldsItsVMs: a block on an account covers every VM that the account has, also if it gets the VM later, and no VM that it no
-// longer has.
-func TestAnAccountHoldsItsVMs(t *testing.T) {
+// TestABlockOnAnAccountAppliesToItsVMs: a block on an account covers every VM that the account has, also if it gets the VM later, and no
+// VM that it no longer has.
+func TestABlockOnAnAccountAppliesToItsVMs(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
 	log.ok(t, AddBlock{Target: Target{Account: "a"}})
-	holds := func(id string) bool {
+	applies := func(id string) bool {
 		vm, _ := s.View().VM(id)
 		return len(s.View().ApplyingTo(vm)) > 0
 	}
 	log.ok(t, DeclareVM{ID: "v1", Owner: "a"})
 	log.ok(t, DeclareVM{ID: "v2", Owner: "b"})
-	if !holds("v1") || holds("v2") {
+	if !applies("v1") || applies("v2") {
 		t.Error("the block on account a covers the wrong VMs")
 	}
 	log.ok(t, DeclareVM{ID: "v1", Owner: "b"})
 	log.ok(t, DeclareVM{ID: "v2", Owner: "a"})
-	if holds("v1") || !holds("v2") {
+	if applies("v1") || !applies("v2") {
 		t.Error("after the VMs changed owners, the block on account a covers the wrong VMs")
 	}
 }
@@ -163,9 +163,10 @@ func TestWideBlocksNeedConsent(t *testing.T) {
 	log.ok(t, DeclareVM{ID: "v9", Addresses: []netip.Prefix{prefix("10.4.0.0/23")}})
 	log.refused(t, AddBlock{Target: Target{VM: "v9"}}, CodeTooMany, "target")
 	log.ok(t, DeclareVM{ID: "v9", Owner: "b", Addresses: []netip.Prefix{prefix("10.4.0.0/24")}})
-	held := log.ok(t, AddBlock{Target: Target{VM: "v9"}}).Block
-	log.refusedSaying(t, DeclareVM{ID: "v9", Owner: "b", Addresses: []netip.Prefix{prefix("10.4.0.0/23")}}, CodeConflict, "addresses", held.ID)
-	log.ok(t, LiftBlock{ID: held.ID})
+	block := log.ok(t, AddBlock{Target: Target{VM: "v9"}}).Block
+	log.refusedSaying(t, DeclareVM{ID: "v9", Owner: "b", Addresses: []netip.Prefix{prefix("10.4.0.0/23")}}, CodeConflict,
+		"addresses", block.ID)
+	log.ok(t, LiftBlock{ID: block.ID})
 	log.ok(t, DeclareVM{ID: "v9", Owner: "b", Addresses: []netip.Prefix{prefix("10.4.0.0/23")}})
 	log.refused(t, AddBlock{Target: Target{Account: "b"}}, CodeTooMany, "target")
 	// The limit on addresses applies to each VM alone, and there to IPv4 and IPv6 separately. An address that is declared twice counts once.
@@ -190,15 +191,15 @@ func TestProtectedVM(t *testing.T) {
 	log.refused(t, onVM("v1"), CodeGuardConflict, "target.vm")
 	log.refused(t, onPrefix("198.51.100.0/24"), CodeGuardConflict, "target.prefix")
 	log.ok(t, DeclareVM{ID: "v1", Addresses: []netip.Prefix{prefix("198.51.100.8/32")}}) // allowed, although v1 is protected
-	held := log.ok(t, onPrefix("198.51.100.7/32")).Block
+	block := log.ok(t, onPrefix("198.51.100.7/32")).Block
 	log.refused(t, onPrefix("198.51.100.8/32"), CodeGuardConflict, "target.prefix")
 	// A blocked address can't be declared for the VM, because the protection of the VM would end the block.
 	for _, more := range []string{"198.51.100.7/32", "198.51.100.0/24"} {
 		log.refusedSaying(t, DeclareVM{ID: "v1", Addresses: []netip.Prefix{prefix("198.51.100.8/32"), prefix(more)}},
-			CodeGuardConflict, "addresses", held.ID)
+			CodeGuardConflict, "addresses", block.ID)
 	}
 	if protected := log.stores[0].View().ProtectedPrefixes(); slices.ContainsFunc(protected,
-		func(g ProtectedPrefix) bool { return g.Prefix.Overlaps(held.Target.Prefix) }) {
+		func(g ProtectedPrefix) bool { return g.Prefix.Overlaps(block.Target.Prefix) }) {
 		t.Error("a refused declaration has protected an address that is blocked")
 	}
 	log.ok(t, DeleteProtected{VM: "v1"})
@@ -304,7 +305,7 @@ func TestImpact(t *testing.T) {
 	log.ok(t, onVM("v2"))
 	got, refused := s.View().Impact(Target{Prefix: prefix("203.0.113.0/24")})
 	if refused != nil || got.CountVMs != 2 || !slices.Equal(got.VMs, []string{"v1", "v2"}) || !slices.Equal(got.Nodes, []string{"n1", "n2"}) ||
-		got.Addresses != 256 || len(got.Guards) != 0 || !slices.Equal(held(got.Overlaps), []string{"b1"}) {
+		got.Addresses != 256 || len(got.Guards) != 0 || !slices.Equal(idsOf(got.Overlaps), []string{"b1"}) {
 		t.Errorf("got %+v, %v", got, refused)
 	}
 	log.ok(t, PutProtected{Prefix: prefix("203.0.113.128/25"), Note: "office"})
@@ -324,8 +325,8 @@ func TestImpact(t *testing.T) {
 	}
 }
 
-// TestProtectedAddressesAreNotHeld: a VM does not count as blocked because of an address that is protected.
-func TestProtectedAddressesAreNotHeld(t *testing.T) {
+// TestProtectedAddressesAreNotBlocked: a VM does not count as blocked because of an address that is protected.
+func TestProtectedAddressesAreNotBlocked(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
 	log.ok(t, running("v1", "n1", 1, "203.0.113.5", "198.51.100.5"))
@@ -342,15 +343,15 @@ func TestProtectedAddressesAreNotHeld(t *testing.T) {
 			log.ok(t, PutProtected{Prefix: prefix(c.guard)})
 		}
 		v := s.View()
-		if got := held(v.ApplyingTo(v1)); !slices.Equal(got, c.want) || v.BlockCounts()["v1"] != len(c.want) {
+		if got := idsOf(v.ApplyingTo(v1)); !slices.Equal(got, c.want) || v.BlockCounts()["v1"] != len(c.want) {
 			t.Errorf("with the protected prefix %q it is held by %v, %d in all; want %v", c.guard, got, v.BlockCounts()["v1"], c.want)
 		}
 	}
 }
 
-// TestImpactNamesWhatElseHolds: the impact on an address that no VM has names the other blocks that cover it, on wider prefixes and on
+// TestImpactNamesWhatElseApplies: the impact on an address that no VM has names the other blocks that cover it, on wider prefixes and on
 // lists, also those that have not started yet.
-func TestImpactNamesWhatElseHolds(t *testing.T) {
+func TestImpactNamesWhatElseApplies(t *testing.T) {
 	s := NewStore()
 	log := newLog(s)
 	log.upload(t, "feed", "192.0.2.0/25")
@@ -359,13 +360,14 @@ func TestImpactNamesWhatElseHolds(t *testing.T) {
 	log.ok(t, AddBlock{Target: Target{Prefix: prefix("192.0.2.0/26")}, StartsAt: log.time.Add(time.Hour)}) // b3
 	log.ok(t, AddBlock{Target: Target{Prefix: prefix("192.0.2.7/32")}, StartsAt: log.time.Add(time.Hour)}) // b4
 	log.ok(t, onPrefix("192.0.2.200/32"))                                                                  // b5
-	if got, _ := s.View().Impact(Target{Prefix: prefix("192.0.2.7/32")}); !slices.Equal(held(got.Overlaps), []string{"b1", "b2", "b3", "b4"}) {
-		t.Errorf("an address overlaps with %v", held(got.Overlaps))
+	if got, _ := s.View().Impact(Target{Prefix: prefix("192.0.2.7/32")}); !slices.Equal(idsOf(got.Overlaps),
+		[]string{"b1", "b2", "b3", "b4"}) {
+		t.Errorf("an address overlaps with %v", idsOf(got.Overlaps))
 	}
 	log.ok(t, PutProtected{Prefix: prefix("192.0.2.100/32"), Note: "office"})
 	got, _ := s.View().Impact(Target{List: "feed"})
-	if !slices.Equal(held(got.Overlaps), []string{"b1", "b2", "b3", "b4"}) || len(got.Guards) != 1 || got.Guards[0].Why != "guard: office" {
-		t.Errorf("a list overlaps with %v, its protected prefixes are %v", held(got.Overlaps), got.Guards)
+	if !slices.Equal(idsOf(got.Overlaps), []string{"b1", "b2", "b3", "b4"}) || len(got.Guards) != 1 || got.Guards[0].Why != "guard: office" {
+		t.Errorf("a list overlaps with %v, its protected prefixes are %v", idsOf(got.Overlaps), got.Guards)
 	}
 }
 

@@ -10,9 +10,9 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// TestBlocksAreFoundByWhatTheyHold: a search for an address, a MAC, a VM or an account finds the blocks that apply to it, whatever their
+// TestBlocksAreFoundByWhatTheyApplyTo: a search for an address, a MAC, a VM or an account finds the blocks that apply to it, whatever their
 // target is.
-func TestBlocksAreFoundByWhatTheyHold(t *testing.T) {
+func TestBlocksAreFoundByWhatTheyApplyTo(t *testing.T) {
 	f := newFleet(t)
 	f.Apply(fsm.Batch{Ops: slices.Concat(
 		onNode("vm-1", "n1", "52:54:00:00:aa:01", "acme", "203.0.113.7", "2001:db8::7"),

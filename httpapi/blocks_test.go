@@ -195,8 +195,8 @@ func TestGetBlockSumsCountersAndNamesTheSilent(t *testing.T) {
 	s := newServer(t, f)
 	decode[wire.Block](t, s.do(t, request{method: "POST", path: "/v1/blocks", body: `{"target":{"prefix":"203.0.113.1"}}`}), 201)
 	f.Set(func() {
-		f.Peers["n1"].Held = map[string]uint64{"b1": 3}
-		f.Peers["n2"].Held = map[string]uint64{"b1": 4}
+		f.Peers["n1"].Packets = map[string]uint64{"b1": 3}
+		f.Peers["n2"].Packets = map[string]uint64{"b1": 4}
 		f.Peers["n3"].Hangs = true
 	})
 	res := s.do(t, request{method: "GET", path: "/v1/blocks/b1"})

@@ -73,7 +73,7 @@ func TestOpeningAPortChangesOnlyTheBlockThatClosesIt(t *testing.T) {
 	}
 }
 
-func TestTheOperatorsLimitHoldsHoweverTheyExtend(t *testing.T) {
+func TestTheOperatorsLimitAppliesHoweverTheyExtend(t *testing.T) {
 	const grant = `{"subject":{"account":"alice"},"reason":"unpaid","duration":%q}`
 	d := newHelpDesk(t)
 	d.wantRefusal(d.exemptions(http.MethodPost, "", fmt.Sprintf(grant, "8d")), "at most 7d")

@@ -115,8 +115,8 @@ func TestExplainAVM(t *testing.T) {
 	f.Apply(fsm.AddListChunk{Upload: "u", Prefixes: fsm.AppendPacked(nil, mustPrefix(t, "192.0.0.0/16"))})
 	f.Apply(fsm.CommitList{Upload: "u"})
 	f.Apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Terms: fsm.Terms{Direction: fsm.In}, Force: true})
-	f.Peers["n1"].Held = map[string]uint64{"b1": 3}
-	f.Peers["n2"].Held = map[string]uint64{"b1": 4}
+	f.Peers["n1"].Packets = map[string]uint64{"b1": 3}
+	f.Peers["n2"].Packets = map[string]uint64{"b1": 4}
 	s := newServer(t, f)
 	e := explained(t, s, "vm=web")
 	var got []string

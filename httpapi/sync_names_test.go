@@ -221,8 +221,8 @@ func TestSyncsAtOnceTakeEffectOneAfterTheOther(t *testing.T) {
 			})
 		}
 		all.Wait()
-		if held := s.held(); held != "vm-1 vm-2" && held != "vm-2 vm-3" {
-			t.Fatalf("blocked are %q", held)
+		if blocked := s.blocked(); blocked != "vm-1 vm-2" && blocked != "vm-2 vm-3" {
+			t.Fatalf("blocked are %q", blocked)
 		}
 	}
 }

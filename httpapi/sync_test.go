@@ -52,8 +52,8 @@ func (s *syncing) put(query string, lines ...string) wire.SyncResult {
 	return decode[wire.SyncResult](s, s.send(200, query, lines...), 200)
 }
 
-// held returns the targets of the open blocks, in their order.
-func (s *syncing) held() string {
+// blocked returns the targets of the open blocks, in their order.
+func (s *syncing) blocked() string {
 	var all []string
 	for b := range s.f.View().Blocks("") {
 		if !b.State.Over() {
@@ -64,10 +64,10 @@ func (s *syncing) held() string {
 	return strings.Join(all, " ")
 }
 
-func (s *syncing) want(held string) {
+func (s *syncing) want(blocked string) {
 	s.Helper()
-	if got := s.held(); got != held {
-		s.Errorf("blocked are %q, want %q", got, held)
+	if got := s.blocked(); got != blocked {
+		s.Errorf("blocked are %q, want %q", got, blocked)
 	}
 }
 

@@ -374,9 +374,9 @@ func TestWhatIsKeptBackHoldsUpNothing(t *testing.T) {
 	})
 }
 
-// TestATapIsHeldUntilItsGuestIsReported: the kernel blocks the taps of two guests when the agent starts, and the hypervisor answers late.
-// One tap belongs to another guest by now. The other one stays blocked until the hypervisor reports that its guest has gone.
-func TestATapIsHeldUntilItsGuestIsReported(t *testing.T) {
+// TestATapIsBlockedUntilItsGuestIsReported: the kernel blocks the taps of two guests when the agent starts, and the hypervisor answers
+// late. One tap belongs to another guest by now. The other one stays blocked until the hypervisor reports that its guest has gone.
+func TestATapIsBlockedUntilItsGuestIsReported(t *testing.T) {
 	b := newBench(t, 0)
 	holds := func(tap string) bool {
 		b.kernel.Mu.Lock()

@@ -112,9 +112,9 @@ func (e *Enforcer) needed(vm string, nics []fsm.NIC) ([]enforce.Element, bool) {
 	return e.compiler.Needed(vm, nics)
 }
 
-// UnlessHeld calls f unless the address is blocked, or the tap of a NIC with that address. Until f has returned, the enforcer can't compile
-// new elements. So a new block of the address is only reported as in force after f.
-func (e *Enforcer) UnlessHeld(mac fsm.MAC, f func() error) error {
+// UnlessBlocked calls f unless the address is blocked, or the tap of a NIC with that address. Until f has returned, the enforcer can't
+// compile new elements. So a new block of the address is only reported as in force after f.
+func (e *Enforcer) UnlessBlocked(mac fsm.MAC, f func() error) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.compiler.Holds(enforce.Element{MAC: mac}) {

@@ -107,8 +107,8 @@ func (e *Lists) open() string {
 	return unlisted(e.local.NICs.All(), e.devicesSet, e.loose())
 }
 
-// holdsLists reports whether one of the blocks is on a list.
-func holdsLists(v *fsm.View, ids []string) bool {
+// anyOnList reports whether one of the blocks is on a list.
+func anyOnList(v *fsm.View, ids []string) bool {
 	for _, id := range ids {
 		if b, ok := v.Block(id); ok && b.Target.List != "" {
 			return true

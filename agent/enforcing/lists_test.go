@@ -268,9 +268,9 @@ func TestABlockOnAListIsConfirmedWhenItsContentIsInTheKernel(t *testing.T) {
 	}
 }
 
-// TestListsAreNotConfirmedForGuestsThatTheyDoNotHold: a block on a list is not confirmed while it has no effect on a guest here, for
+// TestListsAreNotConfirmedForGuestsThatTheyMiss: a block on a list is not confirmed while it has no effect on a guest here, for
 // example because the guest's network can't be enforced, or because the kernel has no chains for its device yet.
-func TestListsAreNotConfirmedForGuestsThatTheyDoNotHold(t *testing.T) {
+func TestListsAreNotConfirmedForGuestsThatTheyMiss(t *testing.T) {
 	b := newListBench(t, 0)
 	here := func(networks ...string) {
 		var nics []fsm.NIC

@@ -20,7 +20,7 @@ func openNICs(v *fsm.View, b *fsm.Block, here iter.Seq2[string, []fsm.NIC], loos
 				continue
 			}
 			vm, ok := v.VM(id)
-			if !ok || !slices.ContainsFunc(v.ApplyingTo(vm), func(held *fsm.Block) bool { return held.ID == b.ID }) {
+			if !ok || !slices.ContainsFunc(v.ApplyingTo(vm), func(active *fsm.Block) bool { return active.ID == b.ID }) {
 				break
 			}
 			if err := loose[n.Tap]; err != nil {

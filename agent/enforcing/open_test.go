@@ -27,20 +27,20 @@ func TestOpenNICs(t *testing.T) {
 		b.apply(fsm.ObserveVM{ID: vm, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, NICs: nics[vm]})
 		b.apply(fsm.AddBlock{Target: fsm.Target{Account: "acct-" + vm}, Reason: "abuse"})
 	}
-	for held := range store.View().Blocks("") {
-		blocks = append(blocks, held)
+	for active := range store.View().Blocks("") {
+		blocks = append(blocks, active)
 	}
 	if len(blocks) != 2 {
 		t.Fatalf("%d blocks", len(blocks))
 	}
-	for _, held := range blocks {
-		why := openNICs(store.View(), held, maps.All(nics), nil)
-		if open := held.Target.Account == "acct-v2"; open != strings.Contains(why, fsm.NetworkHostdev) {
-			t.Errorf("block of %s: %q", held.Target.Account, why)
+	for _, active := range blocks {
+		why := openNICs(store.View(), active, maps.All(nics), nil)
+		if open := active.Target.Account == "acct-v2"; open != strings.Contains(why, fsm.NetworkHostdev) {
+			t.Errorf("block of %s: %q", active.Target.Account, why)
 		}
-		if why := openNICs(store.View(), held, maps.All(nics), map[string]error{"vnet1": errors.New("no CAP_BPF")}); !strings.Contains(why,
+		if why := openNICs(store.View(), active, maps.All(nics), map[string]error{"vnet1": errors.New("no CAP_BPF")}); !strings.Contains(why,
 			"no CAP_BPF") {
-			t.Errorf("block of %s: %q", held.Target.Account, why)
+			t.Errorf("block of %s: %q", active.Target.Account, why)
 		}
 	}
 }
@@ -50,15 +50,15 @@ func TestUnidentified(t *testing.T) {
 	b := newBench(t, 0)
 	b.apply(fsm.ObserveVM{ID: "bare", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
 	b.apply(fsm.AddBlock{Target: fsm.Target{VM: "bare"}, Reason: "abuse"})
-	for held := range b.store.View().Blocks("") {
-		if why := unidentified(b.store.View(), held, "n1"); !strings.Contains(why, "no interface") {
+	for active := range b.store.View().Blocks("") {
+		if why := unidentified(b.store.View(), active, "n1"); !strings.Contains(why, "no interface") {
 			t.Errorf("on its node: %q", why)
 		}
-		if why := unidentified(b.store.View(), held, "n2"); why != "" {
+		if why := unidentified(b.store.View(), active, "n2"); why != "" {
 			t.Errorf("on another node: %q", why)
 		}
 		b.apply(fsm.DeclareVM{ID: "bare", Addresses: []netip.Prefix{netip.MustParsePrefix("192.0.2.7/32")}})
-		if why := unidentified(b.store.View(), held, "n1"); why != "" {
+		if why := unidentified(b.store.View(), active, "n1"); why != "" {
 			t.Errorf("with an address: %q", why)
 		}
 	}

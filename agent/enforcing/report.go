@@ -15,7 +15,7 @@ func (e *Enforcer) Report(ctx context.Context, q fsm.Query) fsm.Report {
 	if q.WaitIndex != 0 {
 		// A missed deadline is not a failure: the report has the index that the kernel has reached.
 		_ = e.WaitEnforced(ctx, q.WaitIndex)
-		if holdsLists(e.store.View(), q.Blocks) {
+		if anyOnList(e.store.View(), q.Blocks) {
 			_ = e.lists.WaitEnforced(ctx, q.WaitIndex)
 		}
 		e.awaitFeatures(ctx, q)

@@ -88,7 +88,7 @@ func (a *Announcer) rounds(ctx context.Context, macs map[fsm.MAC]struct{}) {
 				if _, foreign := protected[n.MAC]; !ok || known.State != fsm.VMRunning || known.Node != a.node || foreign {
 					continue
 				}
-				if err := a.kernel.UnlessHeld(n.MAC, func() error { return a.forward(n.Tap, n.MAC) }); err != nil {
+				if err := a.kernel.UnlessBlocked(n.MAC, func() error { return a.forward(n.Tap, n.MAC) }); err != nil {
 					a.log.Warn("can't announce a VM to the bridges; they learn its port when it sends something", "tap", n.Tap,
 						"mac", n.MAC, "err", err)
 				}

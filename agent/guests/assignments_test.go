@@ -61,8 +61,8 @@ func TestABlockOfACloneSparesTheOriginal(t *testing.T) {
 	original.ClonesInherit, clone.ClonesInherit = true, true
 	for _, order := range [][2]inventory.VM{{original, clone}, {clone, original}} {
 		b := newReviewBed(t, order[0], order[1])
-		if b.dropsAddress(b.block(fsm.Target{VM: "clone"})) || len(b.held("original")) > 0 || b.have(contested) != "clone original" {
-			t.Errorf("the original is blocked by %v; it is the address of %q", b.held("original"), b.have(contested))
+		if b.dropsAddress(b.block(fsm.Target{VM: "clone"})) || len(b.applying("original")) > 0 || b.have(contested) != "clone original" {
+			t.Errorf("the original is blocked by %v; it is the address of %q", b.applying("original"), b.have(contested))
 		}
 		b.n2.take(inventory.Report{VMs: []inventory.VM{assignedTo(order[1].ID, 3, "192.0.2.8")}})
 		b.settle(b.n2, b.n1)

@@ -22,9 +22,9 @@ type Kernel interface {
 	Verify(ctx context.Context, vm string, nics []fsm.NIC) error
 	// Standing returns the log index that the kernel enforces, and why it is behind the state.
 	Standing() (enforced uint64, problem string)
-	// UnlessHeld calls f unless the kernel drops packets by the address. No block of the address is reported in force until f has
+	// UnlessBlocked calls f unless the kernel drops packets by the address. No block of the address is reported in force until f has
 	// returned.
-	UnlessHeld(mac fsm.MAC, f func() error) error
+	UnlessBlocked(mac fsm.MAC, f func() error) error
 }
 
 // gate finds out whether the kernel of this node holds all elements for a guest. It asks the kernel itself, after the state has everything

@@ -167,21 +167,21 @@ func TestAHintNeverTakesAnAddress(t *testing.T) {
 	}
 }
 
-// held returns the blocks that cut off a VM.
-func (b *hintBed) held(id string) (ids []string) {
+// applying returns the blocks that cut off a VM.
+func (b *hintBed) applying(id string) (ids []string) {
 	vm, _ := b.store.View().VM(id)
-	for _, held := range b.store.View().ApplyingTo(vm) {
-		ids = append(ids, held.ID)
+	for _, applying := range b.store.View().ApplyingTo(vm) {
+		ids = append(ids, applying.ID)
 	}
 	return ids
 }
 
 // dropsAddress reports whether a kernel drops the contested address because of a block.
-func (b *hintBed) dropsAddress(held *fsm.Block) bool {
+func (b *hintBed) dropsAddress(applying *fsm.Block) bool {
 	c := enforce.NewCompiler()
 	c.Update(b.store.View(), nil, enforce.Local{})
 	a := netip.MustParseAddr(contested)
-	return slices.ContainsFunc(c.ElementsOf(held.ID), func(e enforce.Element) bool { return e.Prefix.IsValid() && e.Prefix.Contains(a) })
+	return slices.ContainsFunc(c.ElementsOf(applying.ID), func(e enforce.Element) bool { return e.Prefix.IsValid() && e.Prefix.Contains(a) })
 }
 
 // TestSharedAddressesAreAProblem checks that the problem names both VMs, whichever of them runs on this node.

@@ -61,9 +61,9 @@ const (
 	retryRefused = 30 * time.Second // after a refusal, because the state will probably refuse again
 	// removedAfter is how long a VM must be missing in the hypervisor's list before it counts as deleted.
 	removedAfter = 1500 * time.Millisecond
-	// heldRemovedAfter replaces removedAfter for a blocked VM while any node is not alive. The VM may have migrated there, so its addresses
+	// blockedRemovedAfter replaces removedAfter for a blocked VM while any node is not alive. The VM may have migrated there, so its addresses
 	// stay blocked until that node's agent can report it.
-	heldRemovedAfter = time.Minute
+	blockedRemovedAfter = time.Minute
 	// observeBatch limits the VMs in one log entry, so that the first report of a node with thousands of VMs does not delay blocks.
 	observeBatch = 500
 )

@@ -142,12 +142,12 @@ func (o *Observer) reusedTap(tap string) bool {
 	})
 }
 
-// missedLongEnough reports whether a VM has been missing for removedAfter or heldRemovedAfter. Until then it counts as stopped and keeps
+// missedLongEnough reports whether a VM has been missing for removedAfter or blockedRemovedAfter. Until then it counts as stopped and keeps
 // its addresses, because a VM that migrates while it is off may start on the other node at any moment. The caller holds mu.
 func (o *Observer) missedLongEnough(view *fsm.View, vm *fsm.VM) bool {
 	after := o.removedAfter
 	if after > 0 && o.away() && len(view.ApplyingTo(vm)) > 0 {
-		after = heldRemovedAfter
+		after = blockedRemovedAfter
 	}
 	since, missed := o.missing[vm.ID]
 	switch {

@@ -256,8 +256,8 @@ func TestABlockOfAnAccountInACodePageCutsItsVMAlone(t *testing.T) {
 	b.apply(fsm.AddBlock{Target: fsm.Target{Account: first.Owner}})
 	for id := range accounts {
 		vm, known := b.store.View().VM(id)
-		if held := known && len(b.store.View().ApplyingTo(vm)) > 0; !known || held != (id == "vm1") {
-			t.Errorf("%s of the account %s: known %t, blocked %t", id, vm.Owner, known, held)
+		if applying := known && len(b.store.View().ApplyingTo(vm)) > 0; !known || applying != (id == "vm1") {
+			t.Errorf("%s of the account %s: known %t, blocked %t", id, vm.Owner, known, applying)
 		}
 	}
 }
@@ -425,7 +425,7 @@ func TestAMissingVMKeepsItsAddressesForAWhile(t *testing.T) {
 	}
 	b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm1"}})
 	o.away = func() bool { return true }
-	o.removedAfter, o.missing["vm1"] = time.Second, time.Now().Add(-heldRemovedAfter/2)
+	o.removedAfter, o.missing["vm1"] = time.Second, time.Now().Add(-blockedRemovedAfter/2)
 	if ops := o.decide(b.store.View(), time.Now()); len(ops) != 0 {
 		t.Errorf("it is blocked, and may be on a node that is away: %v", ops)
 	}

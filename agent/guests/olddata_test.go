@@ -21,15 +21,15 @@ func TestAHintThatAnOlderVersionTook(t *testing.T) {
 			NICs: []fsm.NIC{{MAC: fsm.MAC{2, of.mac}, Tap: "tap-" + of.id, Addresses: []netip.Addr{netip.MustParseAddr(contested)}}}})
 	}
 	made := b.block(fsm.Target{VM: "mallory"})
-	if len(b.held("victim")) == 0 || !b.dropsAddress(made) {
+	if len(b.applying("victim")) == 0 || !b.dropsAddress(made) {
 		t.Fatal("the victim is not cut off at first")
 	}
 	b.settle(b.n1, b.n2)
 	if got := b.have(contested); got != "mallory victim" {
 		t.Errorf("it is the address of %q", got)
 	}
-	if held := b.held("victim"); len(held) > 0 || b.dropsAddress(made) || len(b.held("mallory")) != 1 {
-		t.Errorf("the victim is held by %v, mallory by %v", held, b.held("mallory"))
+	if applying := b.applying("victim"); len(applying) > 0 || b.dropsAddress(made) || len(b.applying("mallory")) != 1 {
+		t.Errorf("the victim is held by %v, mallory by %v", applying, b.applying("mallory"))
 	}
 	if counts := b.store.View().BlockCounts(); counts["victim"] != 0 || counts["mallory"] != 1 {
 		t.Errorf("number of blocks by VM: %v, want only one of mallory", counts)

@@ -212,7 +212,7 @@ func breakFleet(ts *testscript.TestScript, neg bool, args []string) {
 		case "dead":
 			f.Peers["n3"].Alive, f.Peers["n3"].Down = false, true
 		case "drops":
-			f.Peers["n1"].Held = map[string]uint64{args[1]: 42}
+			f.Peers["n1"].Packets = map[string]uint64{args[1]: 42}
 		default:
 			ts.Fatalf("unknown action %s", args[0])
 		}

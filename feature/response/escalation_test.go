@@ -20,7 +20,7 @@ func (f *fleet) changeIncident(id string, change func(*incident.Incident)) {
 
 func TestNoEscalationBeyondALimitThatDropsNothing(t *testing.T) {
 	for name, then := range map[string]func(f *fleet){
-		"it drops packets":     func(f *fleet) { f.Peers["n1"].Held = map[string]uint64{"b1": 900} },
+		"it drops packets":     func(f *fleet) { f.Peers["n1"].Packets = map[string]uint64{"b1": 900} },
 		"it can't be enforced": func(f *fleet) { f.Peers["n1"].Open = "the NIC bypasses the kernel" },
 	} {
 		synctest.Test(t, func(t *testing.T) {

@@ -161,12 +161,12 @@ func (p *MistakeCheck) strands(drops func(some []fsm.Administrator) (fsm.Adminis
 // Strands refuses new content for a list that a block is on, if the content adds an address from which the fleet is administered. Otherwise
 // it returns nil.
 func (f Fleet) Strands(ctx context.Context, v *fsm.View, name string, content fsm.PrefixSet) *fsm.Error {
-	held := false
+	affected := false
 	for range v.OpenOn(fsm.Target{List: name}) {
-		held = true
+		affected = true
 		break
 	}
-	if !held {
+	if !affected {
 		return nil
 	}
 	_, before, _ := v.List(name)

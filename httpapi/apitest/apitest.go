@@ -55,7 +55,7 @@ type Member struct {
 	Slow     time.Duration           // delay before each answer
 	Fails    error                   // returned by every call
 	Stuck    uint64                  // if not 0, its kernel never enforces anything after this log index
-	Held     map[string]uint64       // dropped packets by block id
+	Packets  map[string]uint64       // dropped packets by block id
 	Problem  string                  // of its kernel
 	Problems []fsm.Problem           // that it reports
 	Ahead    *time.Duration          // how far its clock is ahead; nil if unknown
@@ -231,7 +231,7 @@ func (f *Fleet) answer(ctx context.Context, m *Member, q fsm.Query) (r fsm.Repor
 	for _, id := range q.Blocks {
 		if b, ok := v.Block(id); ok {
 			r.Blocks[id] = fsm.BlockReport{Enforced: r.Enforced >= b.Index && m.Open == "", Open: m.Open, Index: r.Enforced, At: time.Now(),
-				Packets: m.Held[id], Bytes: 100 * m.Held[id]}
+				Packets: m.Packets[id], Bytes: 100 * m.Packets[id]}
 		}
 	}
 	return r, true, nil

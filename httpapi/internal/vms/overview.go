@@ -102,14 +102,14 @@ func (s *Resource) withUnconfirmed(list *vmList) []wire.VMOverview {
 }
 
 func nameVMs(v *fsm.View) vmList {
-	held := v.BlockCounts()
+	blockCounts := v.BlockCounts()
 	list := vmList{view: v, shown: make([]wire.VMOverview, 0, v.CountVMs())}
 	for vm := range v.VMs("") {
 		if vm.State == fsm.VMGone {
 			continue
 		}
 		shown := wire.VMOverview{ID: vm.ID, Name: vm.Name, Label: vm.Label, Node: vm.Node, Owner: vm.ConfirmedOwner(), State: string(vm.State)}
-		if held[vm.ID] > 0 {
+		if blockCounts[vm.ID] > 0 {
 			if r := v.Restriction(vm); r.Level != fsm.Unrestricted {
 				shown.Level = string(r.Level)
 				list.restricted = append(list.restricted, vm)
@@ -122,7 +122,7 @@ func nameVMs(v *fsm.View) vmList {
 }
 
 func countVMs(v *fsm.View) wire.Overview {
-	held := v.BlockCounts()
+	blockCounts := v.BlockCounts()
 	nodes := map[string]*wire.NodeOverview{}
 	at := func(id string) *wire.NodeOverview {
 		n := nodes[id]
@@ -141,7 +141,7 @@ func countVMs(v *fsm.View) wire.Overview {
 		}
 		n := at(vm.Node)
 		n.VMs++
-		if held[vm.ID] > 0 {
+		if blockCounts[vm.ID] > 0 {
 			n.Held++
 		}
 		switch vm.State {

@@ -13,23 +13,23 @@ import (
 
 // vmPlace is the position of a VM in an order. Ids make it unique.
 type vmPlace struct {
-	text  string
-	holds int // number of active blocks, or the rank
-	id    string
+	text   string
+	blocks int // number of active blocks, or the rank
+	id     string
 }
 
 // vmOrder is an order of VMs. The zero value is by id.
 type vmOrder struct {
-	by    string // id, name, node, owner, state, holds
-	desc  bool
-	holds *holdCount
-	rank  func(*fsm.VM) int // compared before everything else, the lowest first; may be nil
+	by     string // id, name, node, owner, state, holds
+	desc   bool
+	blocks *blockCounter
+	rank   func(*fsm.VM) int // compared before everything else, the lowest first; may be nil
 }
 
 func (o *vmOrder) place(vm *fsm.VM) vmPlace {
 	p := vmPlace{id: vm.ID}
 	if o.rank != nil {
-		p.holds = o.rank(vm)
+		p.blocks = o.rank(vm)
 	}
 	switch o.by {
 	case "name":
@@ -41,13 +41,13 @@ func (o *vmOrder) place(vm *fsm.VM) vmPlace {
 	case "state":
 		p.text = string(vm.State)
 	case "holds":
-		p.holds = o.holds.of(vm)
+		p.blocks = o.blocks.of(vm)
 	}
 	return p
 }
 
 func (o *vmOrder) compare(a, b vmPlace) int {
-	c := cmp.Or(cmp.Compare(a.holds, b.holds), cmp.Compare(a.text, b.text), cmp.Compare(a.id, b.id))
+	c := cmp.Or(cmp.Compare(a.blocks, b.blocks), cmp.Compare(a.text, b.text), cmp.Compare(a.id, b.id))
 	if o.desc {
 		return -c
 	}
@@ -69,7 +69,7 @@ func (o *vmOrder) cursor(p vmPlace) string {
 	if o.by == "id" {
 		return api.EncodeCursor(o.kind(), p.id)
 	}
-	return api.EncodeCursor(o.kind(), strconv.Itoa(p.holds)+":"+strconv.Itoa(len(p.text))+":"+p.text+p.id)
+	return api.EncodeCursor(o.kind(), strconv.Itoa(p.blocks)+":"+strconv.Itoa(len(p.text))+":"+p.text+p.id)
 }
 
 // after returns the position in a cursor. given is false for an empty cursor.
@@ -81,11 +81,11 @@ func (o *vmOrder) after(cursor string) (p vmPlace, given bool, err error) {
 	if o.by == "id" {
 		return vmPlace{id: text}, true, nil
 	}
-	holds, rest, _ := strings.Cut(text, ":")
+	blocks, rest, _ := strings.Cut(text, ":")
 	length, rest, _ := strings.Cut(rest, ":")
 	n, nerr := strconv.Atoi(length)
 	var herr error
-	p.holds, herr = strconv.Atoi(holds)
+	p.blocks, herr = strconv.Atoi(blocks)
 	if herr != nil || nerr != nil || n < 0 || n > len(rest) {
 		return p, false, api.NotACursor(cursor)
 	}
@@ -153,22 +153,22 @@ func (p *vmPage) take(v *fsm.View, s vmSelection) {
 	}
 }
 
-// holdCount counts the active blocks that apply to a VM. It counts for the first few VMs one by one, and then for all VMs at once.
-type holdCount struct {
+// blockCounter counts the active blocks that apply to a VM. It counts for the first few VMs one by one, and then for all VMs at once.
+type blockCounter struct {
 	view     *fsm.View
 	asked    int
 	all      map[string]int
 	anyIsOne bool // any number counts as 1, because the caller may not know how many there are
 }
 
-func (h *holdCount) of(vm *fsm.VM) int {
+func (h *blockCounter) of(vm *fsm.VM) int {
 	if n := h.count(vm); n == 0 || !h.anyIsOne {
 		return n
 	}
 	return 1
 }
 
-func (h *holdCount) count(vm *fsm.VM) int {
+func (h *blockCounter) count(vm *fsm.VM) int {
 	const few = 256
 	if _, guarded := h.view.ProtectedVMs()[vm.ID]; guarded {
 		return 0

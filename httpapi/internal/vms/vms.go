@@ -38,8 +38,8 @@ func (s *Resource) ListVMs(ctx context.Context, in *ListVMsInput) (*api.StateOut
 	if err != nil {
 		return nil, err
 	}
-	holds := &holdCount{view: v, anyIsOne: !api.ReadsAll(api.CallerOf(ctx).Scope)}
-	order := &vmOrder{by: in.Sort, desc: in.Order == "desc", holds: holds}
+	blocks := &blockCounter{view: v, anyIsOne: !api.ReadsAll(api.CallerOf(ctx).Scope)}
+	order := &vmOrder{by: in.Sort, desc: in.Order == "desc", blocks: blocks}
 	p := vmPage{order: order, limit: in.Limit}
 	if p.from, p.begun, err = order.after(in.Cursor); err != nil {
 		return nil, err
@@ -61,7 +61,7 @@ func (s *Resource) ListVMs(ctx context.Context, in *ListVMsInput) (*api.StateOut
 		selection := s.vmListings.Get(lookup.NewListing(api.CallerOf(ctx), v, in.ReadInput, query), in.Cursor, func() vmSelection {
 			return s.selectVMs(ctx, in, order)
 		})
-		v, h.Index = holds.view, holds.view.Index()
+		v, h.Index = blocks.view, blocks.view.Index()
 		p.take(v, selection)
 	}
 	out := &api.StateOutput[wire.CountedPage[wire.VM]]{ReadHeaders: h}
@@ -77,19 +77,19 @@ func (s *Resource) ListVMs(ctx context.Context, in *ListVMsInput) (*api.StateOut
 
 // selectVMs applies the filters and the order. A search replaces the view of order.holds by one that is as new or newer.
 func (s *Resource) selectVMs(ctx context.Context, in *ListVMsInput, order *vmOrder) vmSelection {
-	holds := order.holds
-	candidates := in.candidates(holds.view)
+	blocks := order.blocks
+	candidates := in.candidates(blocks.view)
 	if in.Search != "" || candidates == nil {
 		var found []*fsm.VM
-		holds.view, found = s.index.FindForList(ctx, in.Search)
+		blocks.view, found = s.index.FindForList(ctx, in.Search)
 		candidates = slices.Values(found)
 	}
 	p := vmPage{order: order, limit: in.Limit} // most callers want only the first page, which needs no full sort
 	if in.Cursor != "" {
-		p.limit = holds.view.CountVMs() + 1
+		p.limit = blocks.view.CountVMs() + 1
 	}
 	wantBlocked := in.Blocked == "true"
-	blocked := func(vm *fsm.VM) bool { return holds.of(vm) > 0 }
+	blocked := func(vm *fsm.VM) bool { return blocks.of(vm) > 0 }
 	for vm := range candidates {
 		if in.keeps(vm) && (in.Blocked == "" || blocked(vm) == wantBlocked) {
 			p.add(vm)
