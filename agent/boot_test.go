@@ -26,11 +26,11 @@ import (
 func TestAFailedChangeIsNotSaved(t *testing.T) {
 	dir := t.TempDir()
 	one := enforce.Element{Prefix: netip.MustParsePrefix("10.0.0.1/32")}
-	held := map[enforce.Element]struct{}{one: {}}
+	present := map[enforce.Element]struct{}{one: {}}
 	caughtUp := make(chan struct{})
 	close(caughtUp)
-	saver := ruleset.NewSaver(slog.New(slog.DiscardHandler), dir, nft.Held{Index: 5, Elements: held}, caughtUp)
-	kernel := savedKernel{&kerneltest.Kernel{Held: maps.Clone(held), Fail: errors.New("no")}, saver}
+	saver := ruleset.NewSaver(slog.New(slog.DiscardHandler), dir, nft.Contents{Index: 5, Elements: present}, caughtUp)
+	kernel := savedKernel{&kerneltest.Kernel{Elements: maps.Clone(present), Fail: errors.New("no")}, saver}
 	if err := kernel.Apply(t.Context(), enforce.Delta{Index: 6, Remove: []enforce.Element{one}}); err == nil {
 		t.Error("no error")
 	}
@@ -81,7 +81,7 @@ func TestBootContinuesAnInterruptedLoad(t *testing.T) {
 	if err := errors.Join(err, listKernel.Bring(t.Context(), nft.ListChange{Lists: lists}), kernel.Close(), listKernel.Close()); err != nil {
 		t.Fatal(err)
 	}
-	for _, want := range []ruleset.Loaded{{Elements: 1, Index: 4, Lists: 1}, {Held: true}} {
+	for _, want := range []ruleset.Loaded{{Elements: 1, Index: 4, Lists: 1}, {InKernel: true}} {
 		if got, err := Boot(t.Context(), cfg, log); err != nil || got != want {
 			t.Errorf("%+v, %v; want %+v", got, err, want)
 		}

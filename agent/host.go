@@ -38,7 +38,7 @@ type kernelTables struct {
 // write rules, and the agent would take that for damage and undo it.
 func (w *wiring) lockRulesAtStop() {
 	const patience = 2 * time.Second // while the socket is open, others hold the lock only for a moment
-	lock := new(heldLock)
+	lock := new(takenLock)
 	w.plan.closeLater(lock)
 	w.plan.add(stageLock, "lock", func(ctx context.Context) error {
 		<-ctx.Done()
@@ -49,10 +49,10 @@ func (w *wiring) lockRulesAtStop() {
 	})
 }
 
-// heldLock releases a lock, if it was taken, when it is closed.
-type heldLock struct{ unlock func() }
+// takenLock releases a lock, if it was taken, when it is closed.
+type takenLock struct{ unlock func() }
 
-func (l *heldLock) Close() error {
+func (l *takenLock) Close() error {
 	if l.unlock != nil {
 		l.unlock()
 	}
@@ -61,35 +61,35 @@ func (l *heldLock) Close() error {
 
 // openTables connects to the tables. If the kernel has no rules, it loads the saved ones. held describes the rules that the kernel has
 // then.
-func (w *wiring) openTables(ctx context.Context) (t *kernelTables, held nft.Held, err error) {
+func (w *wiring) openTables(ctx context.Context) (t *kernelTables, adopted nft.Contents, err error) {
 	unlock, err := datadir.LockRules(ctx, w.cfg.DataDir)
 	if err != nil {
-		return nil, held, err
+		return nil, adopted, err
 	}
 	defer unlock() // from now on, the open socket keeps libvirt's hook from writing rules
 	changes := nft.NewChanges()
 	t = &kernelTables{changes: changes, passive: w.newPassive(changes, w.log.With("room", "passive"))}
 	o := nft.Options{Changes: changes, Dormancy: t.passive, Logger: w.log}
 	if t.blocks, t.lists, err = openBlocking(o); err != nil {
-		return nil, held, err
+		return nil, adopted, err
 	}
 	w.plan.closeLater(t.blocks, t.lists)
 	if _, err := loadSaved(ctx, w.cfg, t.blocks, t.lists, tables("boot", o)); err != nil {
 		// This is not a reason to stop: the kernel gets the rules as soon as this node has caught up with the fleet.
 		w.log.Error("the saved ruleset is not loaded", "err", err)
 	}
-	held, known := t.blocks.Held()
+	adopted, known := t.blocks.Contents()
 	if !known { // there was nothing to load, or the kernel had rules already
-		if held, err = t.blocks.Adopt(ctx); err != nil {
-			return nil, held, fmt.Errorf("adopt the kernel's rules: %w", err)
+		if adopted, err = t.blocks.Adopt(ctx); err != nil {
+			return nil, adopted, fmt.Errorf("adopt the kernel's rules: %w", err)
 		}
 	}
-	w.log.Info("adopted the kernel's rules", "index", held.Index, "elements", len(held.Elements), "intact", held.Intact)
+	w.log.Info("adopted the kernel's rules", "index", adopted.Index, "elements", len(adopted.Elements), "intact", adopted.Intact)
 	t.declared = nft.NewTables(tables("tables", o))
 	o.Dormancy = nil
 	t.ofLinks = nft.NewTables(tables("tables", o))
 	w.plan.closeLater(t.declared, t.ofLinks)
-	return t, held, nil
+	return t, adopted, nil
 }
 
 func (t *kernelTables) forFeatures() feature.Tables {
@@ -112,13 +112,13 @@ type host struct {
 	vlans      *bridgevlan.Manager
 }
 
-func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*host, error) {
+func (w *wiring) newHost(ctx context.Context, t *kernelTables, adopted nft.Contents) (*host, error) {
 	missing, err := t.blocks.Missing(ctx)
 	if err != nil {
 		return nil, fmt.Errorf("ask the kernel which features it supports: %w", err)
 	}
 	m, log, h := w.member, w.log, new(host)
-	saver := ruleset.NewSaver(log.With("room", "boot"), w.cfg.bootDir(), held, m.caughtUp)
+	saver := ruleset.NewSaver(log.With("room", "boot"), w.cfg.bootDir(), adopted, m.caughtUp)
 	incidents := watchdog.NewIncidents(log.With("room", "incidents"), w.cfg.Node.ID, m.cluster.Propose)
 	var probed []enforce.Element // what the canary sends packets to
 	if w.cfg.Canary.Mode == canaryOn {
@@ -126,7 +126,7 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 	}
 	h.lists = enforcing.NewLists(enforcing.ListsOptions{
 		Store: m.store, CaughtUp: m.caughtUp, Kernel: passiveLists{savedLists{t.lists, saver}, t.passive}, TimesDir: w.cfg.bootDir(),
-		Intact:    held.Intact,
+		Intact:    adopted.Intact,
 		Loose:     func() map[string]error { return h.devices.WithNew(t.lists.Unenforced()) },
 		Incidents: incidents, Registry: w.metrics, Logger: log.With("room", "lists"),
 	})
@@ -137,7 +137,8 @@ func (w *wiring) newHost(ctx context.Context, t *kernelTables, held nft.Held) (*
 	}
 	h.vlans = bridgevlan.New()
 	h.enforcer = enforcing.New(enforcing.Options{
-		Node: w.cfg.Node.ID, Store: m.store, CaughtUp: m.caughtUp, Kernel: passiveKernel{savedKernel{t.blocks, saver}, t.passive}, Held: held,
+		Node: w.cfg.Node.ID, Store: m.store, CaughtUp: m.caughtUp, Kernel: passiveKernel{savedKernel{t.blocks, saver}, t.passive},
+		Adopted:  adopted,
 		TimesDir: w.cfg.bootDir(), ProxmoxPrefix: w.cfg.Inventory.proxmoxPrefix(), Answering: h.vlans.SetNeeded,
 		Lists: h.lists, Missing: missing, Canary: probed, Now: m.now, ShowPage: pages.show, Venet: w.cfg.Inventory.hasOpenVZ(),
 		Loose:     func() map[string]error { return h.devices.WithNew(t.blocks.Unenforced()) },

@@ -27,9 +27,9 @@ type member struct {
 // callbacks has what the cluster needs from other parts of the node once it runs. The fields are set after the cluster was created, because
 // those parts need the cluster.
 type callbacks struct {
-	held   uint64 // log index that the kernel enforced at the start
-	answer func(context.Context, fsm.Query) (fsm.Report, error)
-	screen func(fsm.Op) (instead fsm.Op, refused *fsm.Error, err error)
+	adoptedIndex uint64 // log index that the kernel enforced at the start
+	answer       func(context.Context, fsm.Query) (fsm.Report, error)
+	screen       func(fsm.Op) (instead fsm.Op, refused *fsm.Error, err error)
 }
 
 func (w *wiring) newMember(id *cluster.Identity, hooks *callbacks, fatal func(error)) (_ *member, err error) {
@@ -44,7 +44,7 @@ func (w *wiring) newMember(id *cluster.Identity, hooks *callbacks, fatal func(er
 		ID: w.cfg.Node.ID, Version: w.version, Dir: w.cfg.storeDir(),
 		Bind: w.cfg.Cluster.Listen, Advertise: peer, GossipBind: w.cfg.Cluster.Gossip, GossipAdvertise: gossip,
 		Identity: id, Lifetime: w.cfg.Cluster.CertificateLifetime.Duration,
-		Store: m.store, KnownIndex: func() uint64 { return hooks.held }, Clock: m.clock.Stamp,
+		Store: m.store, KnownIndex: func() uint64 { return hooks.adoptedIndex }, Clock: m.clock.Stamp,
 		Answer:     func(ctx context.Context, q fsm.Query) (fsm.Report, error) { return hooks.answer(ctx, q) },
 		OnSighting: func(s fsm.Sighting) { m.sightings.put(m.store.View(), s) },
 		Screen: func(op fsm.Op) (fsm.Op, *fsm.Error, error) {

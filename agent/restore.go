@@ -143,15 +143,15 @@ func (p *RestorePlan) readKernel(ctx context.Context, from, to *fsm.View) ([]rec
 			return nil, err
 		}
 		local.Missing = slices.Collect(maps.Keys(missing))
-		held, err := kernel.Adopt(ctx)
+		adopted, err := kernel.Adopt(ctx)
 		if err != nil {
 			return nil, err
 		}
 		for _, el := range canary.Elements() {
-			delete(held.Elements, el) // they belong to no block
+			delete(adopted.Elements, el) // they belong to no block
 		}
-		p.Kernel = len(held.Elements)
-		out = recovery.KernelLosses(maps.Keys(held.Elements), from, to, local)
+		p.Kernel = len(adopted.Elements)
+		out = recovery.KernelLosses(maps.Keys(adopted.Elements), from, to, local)
 	}
 	switch exists, err := lists.Exists(ctx); {
 	case err != nil:

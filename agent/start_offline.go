@@ -85,12 +85,12 @@ func startBlocks(ctx context.Context, o nft.Options, monitor *netlinks.Monitor, 
 	if exists, err := kernel.Exists(ctx); err != nil || !exists { // new tables would keep the saved rules from being loaded
 		return err
 	}
-	held, err := kernel.Adopt(ctx)
+	adopted, err := kernel.Adopt(ctx)
 	if err != nil {
 		return err
 	}
-	if d := blocked.Starts(nics, held.Elements); len(d.Add)+len(d.Remove) > 0 {
-		d.Index = held.Index
+	if d := blocked.Starts(nics, adopted.Elements); len(d.Add)+len(d.Remove) > 0 {
+		d.Index = adopted.Index
 		if err := kernel.Apply(ctx, d); err != nil {
 			return err
 		}

@@ -69,13 +69,13 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 	}
 	audit := w.newTrail()                       // before Load, which drops old audit records from the state unless the trail holds them
 	go func() { _ = w.member.cluster.Load() }() // reads the disk while this goroutine reads the kernel
-	t, held, err := w.openTables(ctx)
+	t, adopted, err := w.openTables(ctx)
 	if err != nil {
 		return nil, err
 	}
-	hooks.held = held.Index
+	hooks.adoptedIndex = adopted.Index
 	w.lockRulesAtStop()
-	h, err := w.newHost(ctx, t, held)
+	h, err := w.newHost(ctx, t, adopted)
 	if err != nil {
 		return nil, err
 	}

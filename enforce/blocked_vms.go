@@ -66,7 +66,7 @@ func (c *Compiler) blockedVM(id string) *BlockedVM {
 
 // Starts returns the change of a kernel's elements for a VM that has got these NICs. Their taps lose what they had under an earlier VM, so
 // the zero BlockedVM frees them. A fixed tap has had no earlier VM, and keeps its elements: they may be newer than the saved VMs.
-func (b BlockedVM) Starts(nics []fsm.NIC, held map[Element]struct{}) (d Delta) {
+func (b BlockedVM) Starts(nics []fsm.NIC, present map[Element]struct{}) (d Delta) {
 	wanted, reused := map[Element]bool{}, map[string]bool{}
 	for _, n := range nics {
 		if n.Tap == "" || len(n.Tap) > maxTapBytes {
@@ -83,18 +83,18 @@ func (b BlockedVM) Starts(nics []fsm.NIC, held map[Element]struct{}) (d Delta) {
 				wanted[Element{Treatment: treatment}] = true
 			}
 			byMAC := Element{MAC: n.MAC, Treatment: treatment}
-			if _, found := held[byMAC]; found && terms.Kind == fsm.Limit { // a limit must count each packet once
+			if _, found := present[byMAC]; found && terms.Kind == fsm.Limit { // a limit must count each packet once
 				d.Remove = append(d.Remove, byMAC)
 			}
 		}
 	}
-	for e := range held {
+	for e := range present {
 		if reused[e.Tap] && !wanted[e] {
 			d.Remove = append(d.Remove, e)
 		}
 	}
 	for e := range wanted {
-		if _, found := held[e]; !found {
+		if _, found := present[e]; !found {
 			d.Add = append(d.Add, e)
 		}
 	}

@@ -9,7 +9,7 @@ import (
 
 func TestTheTapsOfAVMThatStartsGetItsSavedTreatments(t *testing.T) {
 	const limit, ports = Treatment("limit_in_b1_5packets"), Treatment("ports_out_b2_6.25")
-	held := map[Element]struct{}{
+	present := map[Element]struct{}{
 		{Tap: "vnet0"}: {}, {Tap: "vnet1"}: {}, {Treatment: limit}: {}, {MAC: hw(1), Treatment: limit}: {}, {MAC: hw(1), Treatment: ports}: {},
 	}
 	for _, c := range []struct {
@@ -23,7 +23,7 @@ func TestTheTapsOfAVMThatStartsGetItsSavedTreatments(t *testing.T) {
 		{BlockedVM{Treatments: []Treatment{ports}}, fmt.Sprintf("[%s vnet0 %[1]s] [vnet0]", ports)},
 		{BlockedVM{Treatments: []Treatment{limit}}, fmt.Sprintf("[vnet0 %s] [vnet0 %s %[1]s]", limit, hw(1))},
 	} {
-		d := c.vm.Starts([]fsm.NIC{nic(1, "vnet0"), nic(2, ""), nic(3, "a-name-that-is-too-long")}, held)
+		d := c.vm.Starts([]fsm.NIC{nic(1, "vnet0"), nic(2, ""), nic(3, "a-name-that-is-too-long")}, present)
 		if got := fmt.Sprint(d.Add, " ", d.Remove); got != c.want {
 			t.Errorf("%v: %s, want %s", c.vm, got, c.want)
 		}

@@ -9,10 +9,10 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Compile returns the elements that a node's kernel must hold. It is the reference that Compiler is compared with: it looks at every block
-// and every VM, and cuts every protected prefix out of every target.
+// Compile returns the elements that a node's kernel must contain. It is the reference that Compiler is compared with: it looks at every
+// block and every VM, and cuts every protected prefix out of every target.
 func Compile(v *fsm.View, l Local) map[Element]struct{} {
-	held := make(map[Element]struct{})
+	present := make(map[Element]struct{})
 	answers := false
 	for b := range v.Blocks("") {
 		if !l.inForce(b) {
@@ -39,7 +39,7 @@ func Compile(v *fsm.View, l Local) map[Element]struct{} {
 		}
 		for _, id := range targets {
 			for _, e := range l.treat(b, id) {
-				held[e] = struct{}{}
+				present[e] = struct{}{}
 				t, _ := e.Treatment.Terms()
 				answers = answers || t.Answers()
 			}
@@ -49,21 +49,21 @@ func Compile(v *fsm.View, l Local) map[Element]struct{} {
 		g := newProtectedSet(v, l)
 		for guest := range l.NICs.All() {
 			for _, e := range l.answering(g, guest, "") {
-				held[e] = struct{}{}
+				present[e] = struct{}{}
 			}
 		}
 		for guest := range l.Absent.All() {
 			for _, e := range l.answering(g, guest, "") {
-				held[e] = struct{}{}
+				present[e] = struct{}{}
 			}
 		}
 		for port := range l.Bridges.All() {
 			for _, e := range l.answering(g, "", port) {
-				held[e] = struct{}{}
+				present[e] = struct{}{}
 			}
 		}
 	}
-	return held
+	return present
 }
 
 func plainIdentity(v *fsm.View, l Local, t fsm.Target, vm string) (id identity) {

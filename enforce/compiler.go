@@ -9,7 +9,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// Compiler computes the elements that this node's kernel must hold, and how a change of the state changes them. The cost of an Update
+// Compiler computes the elements that this node's kernel must contain, and how a change of the state changes them. The cost of an Update
 // depends on the number of targets that it affects, not on the number of blocks. It is not safe for concurrent use.
 type Compiler struct {
 	view   *fsm.View
@@ -31,7 +31,7 @@ type Compiler struct {
 	changedVMs BlockedVMs // for TakeBlockedVMs
 }
 
-// NewCompiler returns a compiler that holds nothing.
+// NewCompiler returns a compiler that needs no element.
 func NewCompiler() *Compiler {
 	return &Compiler{parts: make(map[part][]Element), refs: make(map[Element]int)}
 }
@@ -58,7 +58,7 @@ func (c *Compiler) Reset(v *fsm.View, l Local) Delta {
 	}
 	for e := range c.refs {
 		if !before[e] {
-			before[e] = false // not held before
+			before[e] = false // not needed before
 		}
 	}
 	return c.delta(before)
@@ -145,7 +145,7 @@ func (c *Compiler) Update(v *fsm.View, events []*fsm.Event, l Local) Delta {
 	previous := *c
 	c.view, c.local = v, l
 
-	before := make(map[Element]bool, len(targets)+len(touched)+len(here)) // whether each affected element was held before
+	before := make(map[Element]bool, len(targets)+len(touched)+len(here)) // whether each affected element was needed before
 	answered := c.answers > 0
 	for t, redirects := range targets {
 		for p := range c.partsOf(t, redirects) {
@@ -270,7 +270,7 @@ func (c *Compiler) replace(p part, before map[Element]bool) {
 }
 
 // exchange moves the references of a part from its old elements to those that it needs now. Unless before is nil, exchange records in it
-// whether each affected element was held.
+// whether each affected element was needed.
 func (c *Compiler) exchange(old, now []Element, before map[Element]bool) {
 	note := func(e Element) {
 		if _, ok := before[e]; !ok && before != nil {
@@ -318,11 +318,11 @@ func (c *Compiler) count(e Element, by int) {
 // delta returns the difference between the elements before and now.
 func (c *Compiler) delta(before map[Element]bool) Delta {
 	d := Delta{Index: c.view.Index()}
-	for e, held := range before {
+	for e, wasNeeded := range before {
 		switch needed := c.refs[e] > 0; {
-		case needed && !held:
+		case needed && !wasNeeded:
 			d.Add = append(d.Add, e)
-		case held && !needed:
+		case wasNeeded && !needed:
 			d.Remove = append(d.Remove, e)
 		}
 	}
@@ -337,8 +337,8 @@ func (c *Compiler) Elements() iter.Seq[Element] { return maps.Keys(c.refs) }
 // Resets returns how often everything was compiled anew, as after a change of protected prefixes or VMs.
 func (c *Compiler) Resets() int { return c.resets }
 
-// Holds reports whether any block needs the element.
-func (c *Compiler) Holds(e Element) bool { return c.refs[e] > 0 }
+// Contains reports whether any block needs the element.
+func (c *Compiler) Contains(e Element) bool { return c.refs[e] > 0 }
 
 // ShowsPage reports whether the elements send any visitors to the page of this node.
 func (c *Compiler) ShowsPage() bool { return c.pages > 0 }
@@ -374,7 +374,7 @@ func (c *Compiler) Needs(b *fsm.Block) []Element {
 }
 
 // Around returns what is left of an element after protected prefixes are cut out of it. Nothing is left of one that identifies a protected
-// VM. cut is false if the kernel may hold the whole element.
+// VM. cut is false if the kernel may contain the whole element.
 func (c *Compiler) Around(e Element) (left []Element, cut bool) {
 	switch {
 	case c.view == nil, e == Element{Treatment: e.Treatment}:
@@ -418,7 +418,7 @@ func (c *Compiler) Needed(id string, nics []fsm.NIC) (elements []Element, lists 
 	}
 	for _, n := range vm.NICs { // until this VM is in the state, a blocked VM with the same MAC address counts as its only user
 		for _, t := range []Treatment{"", Treatment(fsm.In), Treatment(fsm.Out)} {
-			if e := (Element{MAC: n.MAC, Treatment: t}); n.MAC != (fsm.MAC{}) && c.Holds(e) {
+			if e := (Element{MAC: n.MAC, Treatment: t}); n.MAC != (fsm.MAC{}) && c.Contains(e) {
 				elements = append(elements, e)
 			}
 		}

@@ -391,12 +391,12 @@ func TestSeveralBlocksOnOnePrefix(t *testing.T) {
 
 // BenchmarkUpdate measures adding and lifting one more block beside many others.
 func BenchmarkUpdate(b *testing.B) {
-	for _, held := range []int{0, 100_000} {
-		b.Run(fmt.Sprintf("held=%d", held), func(b *testing.B) {
+	for _, present := range []int{0, 100_000} {
+		b.Run(fmt.Sprintf("held=%d", present), func(b *testing.B) {
 			f := newFleet(b)
-			for i := 0; i < held; i += 10_000 {
+			for i := 0; i < present; i += 10_000 {
 				ops := make([]fsm.Op, 0, 10_000)
-				for j := range min(10_000, held-i) {
+				for j := range min(10_000, present-i) {
 					n := i + j
 					ops = append(ops, blockPrefix(fmt.Sprintf("11.%d.%d.%d/32", n>>16, n>>8&0xff, n&0xff)))
 				}

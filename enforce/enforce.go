@@ -1,5 +1,5 @@
-// Package enforce computes which elements the kernel of a node must hold, from a view of the replicated state. It is pure: no clock, no
-// I/O. Package enforce/nft makes the kernel hold them.
+// Package enforce computes which elements the kernel of a node must contain, from a view of the replicated state. It is pure: no clock, no
+// I/O. Package enforce/nft makes the kernel contain them.
 package enforce
 
 import (

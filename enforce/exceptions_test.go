@@ -125,8 +125,8 @@ func (m *unblockModel) check(vm int) {
 	}
 	byBlocks := slices.ContainsFunc(slices.Collect(m.compiler.Elements()), func(e Element) bool { return e.Prefix.Overlaps(address) })
 	byLists := false
-	for e, held := range m.listed {
-		byLists = byLists || held && e.Prefix.Overlaps(address)
+	for e, present := range m.listed {
+		byLists = byLists || present && e.Prefix.Overlaps(address)
 	}
 	either := func(a, b string) bool { return slices.Contains(want, a) || slices.Contains(want, b) }
 	if byBlocks != either("b1", "b2") || byLists != either("b3", "b4") {

@@ -55,8 +55,8 @@ func TestProxmoxTapsAreBlockedInAdvanceWithinTheirScope(t *testing.T) {
 		f, c := newFleet(t), NewCompiler()
 		f.must(fsm.ObserveVM{ID: test.id, Name: "web", Kind: test.kind, Node: "n2", Phase: fsm.PhaseStopped, Epoch: 1}, blockVM(test.id))
 		c.Reset(f.store.View(), Local{Node: "n1", ProxmoxPrefix: test.prefix})
-		holdsAll := c.Holds(Element{Tap: test.stem + "0"}) && c.Holds(Element{Tap: test.stem + "31"})
-		if test.stem == "" && c.Len() != 0 || test.stem != "" && !holdsAll {
+		needsAll := c.Contains(Element{Tap: test.stem + "0"}) && c.Contains(Element{Tap: test.stem + "31"})
+		if test.stem == "" && c.Len() != 0 || test.stem != "" && !needsAll {
 			t.Errorf("%+v: elements %v", test, slices.Collect(c.Elements()))
 		}
 	}

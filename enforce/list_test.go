@@ -97,7 +97,7 @@ func TestListsAgainstModel(t *testing.T) {
 	proptest.Check(t, func(t *rapid.T) {
 		f := &listFleet{store: fsm.NewStore()}
 		local := Local{}
-		previous, held := &Lists{}, map[ListElement]bool{}
+		previous, present := &Lists{}, map[ListElement]bool{}
 		t.Repeat(map[string]func(*rapid.T){
 			"put": func(t *rapid.T) {
 				id := fmt.Sprint("u", f.index)
@@ -133,18 +133,18 @@ func TestListsAgainstModel(t *testing.T) {
 				compiled, want := CompileLists(v, local), slowElements(v, local)
 				changes := map[ListElement]bool{}
 				for e, added := range ListChanges(previous, compiled) {
-					if _, twice := changes[e]; twice || held[e] == added {
-						t.Fatalf("%v is added (%t) and was there already (%t), or changes twice", e, added, held[e])
+					if _, twice := changes[e]; twice || present[e] == added {
+						t.Fatalf("%v is added (%t) and was there already (%t), or changes twice", e, added, present[e])
 					}
 					changes[e] = added
 				}
 				for e, added := range changes {
-					if held[e] = added; !added {
-						delete(held, e)
+					if present[e] = added; !added {
+						delete(present, e)
 					}
 				}
-				if !maps.Equal(held, want) {
-					t.Fatalf("the changes lead to\n%v\nwant\n%v", held, want)
+				if !maps.Equal(present, want) {
+					t.Fatalf("the changes lead to\n%v\nwant\n%v", present, want)
 				}
 				all := map[ListElement]bool{}
 				for e := range compiled.All() {
@@ -180,7 +180,7 @@ func TestSomeOfAllIsSpread(t *testing.T) {
 	}
 	set, _ := b.Set()
 	none := &netipx.IPSet{}
-	l := &Lists{held: []blockedList{{fsm.Both, "a", set}, {fsm.Both, "b", set}}, guards: &protectedSet{addresses: none}}
+	l := &Lists{blocked: []blockedList{{fsm.Both, "a", set}, {fsm.Both, "b", set}}, guards: &protectedSet{addresses: none}}
 	n := 0
 	for range l.Some(100, 7) {
 		n++

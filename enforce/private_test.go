@@ -58,7 +58,7 @@ func TestAContainerOnVenetIsAwaited(t *testing.T) {
 			f.must(ops...)
 			v, events := f.next()
 			c.Update(v, events, Local{Node: "n2", Venet: true})
-			if got := c.Holds(Element{Prefix: prefix("192.168.0.10/32")}); got != want {
+			if got := c.Contains(Element{Prefix: prefix("192.168.0.10/32")}); got != want {
 				t.Errorf("block on %s: after %+v the address is dropped: %t", target, ops, got)
 			}
 		}
@@ -68,7 +68,7 @@ func TestAContainerOnVenetIsAwaited(t *testing.T) {
 		drops(true, running("twin", "n2", "bob", nic(2, "tap2", "192.168.0.11"))...)
 		for _, hasVenet := range []bool{false, true} {
 			c.Update(f.store.View(), nil, Local{Node: "n2", Venet: hasVenet})
-			if got := c.Holds(Element{Prefix: prefix("192.168.0.10/32")}); got != hasVenet {
+			if got := c.Contains(Element{Prefix: prefix("192.168.0.10/32")}); got != hasVenet {
 				t.Errorf("block on %s: after only Venet has changed to %t, the address is dropped: %t", target, hasVenet, got)
 			}
 		}
@@ -83,7 +83,7 @@ func TestAFailoverAddressIsDroppedOnlyWithTheAccount(t *testing.T) {
 		v, events := f.next()
 		c.Update(v, events, l)
 		explained := Explain(v, l, fsm.Packet{Dst: addr("203.0.113.9")})
-		if got := c.Holds(Element{Prefix: prefix("203.0.113.9/32")}); got != want || (explained.Verdict == fsm.VerdictDrop) != want {
+		if got := c.Contains(Element{Prefix: prefix("203.0.113.9/32")}); got != want || (explained.Verdict == fsm.VerdictDrop) != want {
 			t.Errorf("after %+v the address is dropped: %t; %s", ops, got, explained.Why)
 		}
 	}

@@ -199,7 +199,7 @@ func checkBlockedVMs(t *rapid.T, blocked map[string]*BlockedVM, c *Compiler) {
 	}
 	for id, vm := range blocked {
 		for _, e := range vm.Starts(c.local.NICs.Get(id), nil).Add {
-			if c.guards.allowsTap(e.Tap) && !c.Holds(e) {
+			if c.guards.allowsTap(e.Tap) && !c.Contains(e) {
 				t.Fatalf("the hook would add %v for %s, but the agent does not", e, id)
 			}
 		}
@@ -207,44 +207,44 @@ func checkBlockedVMs(t *rapid.T, blocked map[string]*BlockedVM, c *Compiler) {
 }
 
 // follow applies a delta, and fails if it adds an existing element or removes a missing one.
-func follow(t *rapid.T, held map[Element]struct{}, d Delta) {
+func follow(t *rapid.T, present map[Element]struct{}, d Delta) {
 	for _, list := range [][]Element{d.Add, d.Remove} {
 		if !slices.IsSortedFunc(list, Element.Compare) {
 			t.Fatalf("not sorted: %v", list)
 		}
 	}
 	for _, e := range d.Remove {
-		if _, ok := held[e]; !ok {
+		if _, ok := present[e]; !ok {
 			t.Fatalf("removes %v, which was not held", e)
 		}
-		delete(held, e)
+		delete(present, e)
 	}
 	for _, e := range d.Add {
-		if _, ok := held[e]; ok {
+		if _, ok := present[e]; ok {
 			t.Fatalf("adds %v, which was held or is in both lists", e)
 		}
-		held[e] = struct{}{}
+		present[e] = struct{}{}
 	}
 }
 
-func checkState(t *rapid.T, held map[Element]struct{}, c *Compiler, v *fsm.View, l Local) {
-	if want := Compile(v, l); !maps.Equal(held, want) {
-		t.Fatalf("held %v, want %v", keys(held), keys(want))
+func checkState(t *rapid.T, present map[Element]struct{}, c *Compiler, v *fsm.View, l Local) {
+	if want := Compile(v, l); !maps.Equal(present, want) {
+		t.Fatalf("held %v, want %v", keys(present), keys(want))
 	}
 	scratch := NewCompiler()
-	if d := scratch.Reset(v, l); len(d.Add) != len(held) || scratch.Len() != c.Len() {
-		t.Fatalf("a fresh compiler holds %v, want %v", d.Add, keys(held))
+	if d := scratch.Reset(v, l); len(d.Add) != len(present) || scratch.Len() != c.Len() {
+		t.Fatalf("a fresh compiler holds %v, want %v", d.Add, keys(present))
 	}
 	if !maps.Equal(scratch.refs, c.refs) { // or an element would stay after its last block, or go before it
 		t.Fatalf("a fresh compiler counts %v, this one %v", scratch.refs, c.refs)
 	}
-	for e := range held {
+	for e := range present {
 		for _, g := range Protected(v, l) {
 			if e.Prefix.IsValid() && e.Prefix.Overlaps(g) {
 				t.Fatalf("%v is held and overlaps the guarded %v", e, g)
 			}
 		}
-		checkTreatment(t, held, e)
+		checkTreatment(t, present, e)
 		for id := range v.ProtectedVMs() {
 			for _, g := range elementsOfVM(v, l, id) {
 				if bare := (Element{Tap: e.Tap, MAC: e.MAC}); bare != (Element{}) && bare == g && !e.helps() {
@@ -262,7 +262,7 @@ func checkState(t *rapid.T, held map[Element]struct{}, c *Compiler, v *fsm.View,
 	// Whatever was lifted before, every active block has all of its elements.
 	for b := range v.Blocks("") {
 		for _, e := range c.ElementsOf(b.ID) {
-			if _, ok := held[e]; !ok {
+			if _, ok := present[e]; !ok {
 				t.Fatalf("block %s needs %v, which is not held", b.ID, e)
 			}
 		}
@@ -279,21 +279,21 @@ func (e Element) helps() bool {
 }
 
 // checkTreatment checks that a treatment can be read back, and that the chain to which an element refers exists.
-func checkTreatment(t *rapid.T, held map[Element]struct{}, e Element) {
+func checkTreatment(t *rapid.T, present map[Element]struct{}, e Element) {
 	terms, ok := e.Treatment.Terms()
 	if !ok || len(e.Treatment) > 255 {
 		t.Fatalf("the treatment of %v is not known or has %d bytes", e, len(e.Treatment))
 	}
-	if _, there := held[Element{Treatment: e.Treatment}]; terms.Chained() && !there {
+	if _, there := present[Element{Treatment: e.Treatment}]; terms.Chained() && !there {
 		t.Fatalf("%v is sent to a chain that is not there", e)
 	}
 }
 
 // checkCovered checks that the first addresses of a blocked prefix are in the block's elements, or are protected.
-func checkCovered(t *rapid.T, held []Element, v *fsm.View, l Local, p netip.Prefix) {
+func checkCovered(t *rapid.T, present []Element, v *fsm.View, l Local, p netip.Prefix) {
 	a := p.Addr()
 	for range 8 {
-		covered := slices.ContainsFunc(held, func(e Element) bool { return e.Prefix.IsValid() && e.Prefix.Contains(a) })
+		covered := slices.ContainsFunc(present, func(e Element) bool { return e.Prefix.IsValid() && e.Prefix.Contains(a) })
 		for _, g := range Protected(v, l) {
 			covered = covered || g.Contains(a)
 		}

@@ -77,7 +77,7 @@ var _ prometheus.Collector = (*Meter)(nil)
 type Source struct {
 	View     func() *fsm.View
 	Watch    func(from uint64) *fsm.Watcher       // if nil, all blocks are listed again after each change
-	Elements func(block string) []enforce.Element // elements that the kernel holds for the block
+	Elements func(block string) []enforce.Element // elements that the kernel contains for the block
 	Counters func(ctx context.Context, els []enforce.Element) (Counters, error)
 	// List returns what a block whose target is a list has dropped since this process started.
 	List func(block string) enforce.Counter
@@ -205,15 +205,15 @@ func (d *Meter) track(v *fsm.View, id string) {
 // readNext reads the next blocks of a rotation: at most limit, and about readBudget blocks and elements together.
 func (d *Meter) readNext(ctx context.Context, v *fsm.View, r *rotation, limit int) {
 	var chunk []*fsm.Block
-	held, size, budget := map[string][]enforce.Element{}, 0, readBudget
+	elementsOf, size, budget := map[string][]enforce.Element{}, 0, readBudget
 	for id := range r.resume {
 		b, exists := v.Block(id)
 		if !exists {
 			r.remove(id)
 			continue
 		}
-		chunk, held[id] = append(chunk, b), d.Elements(id)
-		size += len(held[id]) + 1
+		chunk, elementsOf[id] = append(chunk, b), d.Elements(id)
+		size += len(elementsOf[id]) + 1
 		if limit--; limit == 0 {
 			break
 		}
@@ -221,20 +221,20 @@ func (d *Meter) readNext(ctx context.Context, v *fsm.View, r *rotation, limit in
 			continue
 		}
 		budget -= size
-		if !d.read(ctx, chunk, held) || budget <= 0 {
+		if !d.read(ctx, chunk, elementsOf) || budget <= 0 {
 			return
 		}
 		chunk, size = chunk[:0], 0
-		clear(held)
+		clear(elementsOf)
 	}
-	d.read(ctx, chunk, held)
+	d.read(ctx, chunk, elementsOf)
 }
 
 // read reads the counters of some blocks, and reports whether that succeeded.
-func (d *Meter) read(ctx context.Context, blocks []*fsm.Block, held map[string][]enforce.Element) bool {
+func (d *Meter) read(ctx context.Context, blocks []*fsm.Block, elementsOf map[string][]enforce.Element) bool {
 	var all []enforce.Element
 	for _, b := range blocks {
-		all = append(all, held[b.ID]...)
+		all = append(all, elementsOf[b.ID]...)
 	}
 	if len(all) == 0 {
 		return true
@@ -248,7 +248,7 @@ func (d *Meter) read(ctx context.Context, blocks []*fsm.Block, held map[string][
 		if b.Target.Prefix.IsValid() {
 			from = &d.quietPrefixes
 		}
-		if grown := d.count(b, slices.Values(held[b.ID]), counters); !grown {
+		if grown := d.count(b, slices.Values(elementsOf[b.ID]), counters); !grown {
 			from, to = to, from
 		}
 		from.remove(b.ID)

@@ -16,7 +16,7 @@ import (
 // millisecond. So changes are found after 25 ms on average, and undone some milliseconds later.
 const lookInterval = loop.BaseTick
 
-// emptyLookFactor lengthens the interval while the tables hold no block, when tampering lets no packet through.
+// emptyLookFactor lengthens the interval while the tables contain no block, when tampering lets no packet through.
 const emptyLookFactor = 5
 
 // watch restores the tables after changes by other programs, until ctx ends.
@@ -44,7 +44,7 @@ func (e *Enforcer) untilLook() time.Duration {
 	return loop.UntilTick(e.interval)
 }
 
-// setEmpty records whether the tables hold no block. With the first block they are checked at once.
+// setEmpty records whether the tables contain no block. With the first block they are checked at once.
 func (e *Enforcer) setEmpty(empty bool) {
 	if wasEmpty := e.empty.Swap(empty); wasEmpty && !empty {
 		loop.Wake(e.lookCh)

@@ -60,7 +60,7 @@ type Enforcer struct {
 	drops       *drops.Meter
 	series      *drops.Series
 	blocked     func(enforce.BlockedVMs)
-	held        nft.Held          // what the kernel contained before Run; Run moves the elements to pending.leftover
+	adopted     nft.Contents      // what the kernel contained before Run; Run moves the elements to pending.leftover
 	clock       func() time.Time  // the fleet's clock, by which log entries are stamped
 	canary      []enforce.Element // always in the kernel, for test packets
 	empty       atomic.Bool       // see setEmpty
@@ -120,7 +120,7 @@ type Options struct {
 	Freed    func([]fsm.MAC)          // called with MAC addresses that are no longer blocked; must not block; may be nil
 	Blocked  func(enforce.BlockedVMs) // called with changes of the blocked VMs, once the state has caught up; must not block; may be nil
 	Now      func() time.Time         // the fleet's clock, by which log entries are stamped; time.Now if nil
-	Held     nft.Held                 // what the kernel contains before Run
+	Adopted  nft.Contents             // what the kernel contains before Run
 	// ProxmoxPrefix is enforce.Local.ProxmoxPrefix.
 	ProxmoxPrefix string
 	// Answering is told before each change of the kernel whether the node will answer for blocked targets. It must not block, and may be nil.
@@ -143,7 +143,7 @@ type Options struct {
 func New(o Options) *Enforcer {
 	e := &Enforcer{
 		syncLoop: newSyncLoop(o.Store, o.CaughtUp), log: o.Logger, kernel: o.Kernel, lists: o.Lists,
-		canary: o.Canary, freed: o.Freed, blocked: o.Blocked, held: o.Held, registry: o.Registry, incidents: o.Incidents,
+		canary: o.Canary, freed: o.Freed, blocked: o.Blocked, adopted: o.Adopted, registry: o.Registry, incidents: o.Incidents,
 		compiler: enforce.NewCompiler(),
 		lookCh:   make(chan struct{}, 1),
 		local:    enforce.Local{Node: o.Node, Venet: o.Venet, ProxmoxPrefix: o.ProxmoxPrefix},
@@ -194,7 +194,7 @@ func New(o Options) *Enforcer {
 	o.Registry.MustRegister(e.drops, e.metrics.enforced, e.metrics.elements, e.metrics.failures, e.metrics.missing,
 		e.metrics.latency, e.metrics.commit)
 	e.lacks(o.Missing)
-	e.openTimes(o.TimesDir, o.Held.Intact)
+	e.openTimes(o.TimesDir, o.Adopted.Intact)
 	return e
 }
 

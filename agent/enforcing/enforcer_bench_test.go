@@ -27,18 +27,18 @@ type bench struct {
 }
 
 // newBench returns an enforcer that does not run yet, and its kernel, which blocks the prefixes and enforces kernelIndex.
-func newBench(t *testing.T, kernelIndex uint64, held ...string) *bench {
+func newBench(t *testing.T, kernelIndex uint64, present ...string) *bench {
 	t.Helper()
-	b := &bench{t: t, store: fsm.NewStore(), kernel: kerneltest.New(kernelIndex, held...), caughtUp: make(chan struct{})}
+	b := &bench{t: t, store: fsm.NewStore(), kernel: kerneltest.New(kernelIndex, present...), caughtUp: make(chan struct{})}
 	b.enforcer = New(b.options())
 	b.enforcer.Begin()
 	return b
 }
 
 func (b *bench) options() Options {
-	held := nft.Held{Index: b.kernel.Index, Elements: maps.Clone(b.kernel.Held), Intact: true}
+	present := nft.Contents{Index: b.kernel.Index, Elements: maps.Clone(b.kernel.Elements), Intact: true}
 	return Options{
-		Node: "n1", Store: b.store, CaughtUp: b.caughtUp, Kernel: b.kernel, Held: held, Registry: prometheus.NewRegistry(),
+		Node: "n1", Store: b.store, CaughtUp: b.caughtUp, Kernel: b.kernel, Adopted: present, Registry: prometheus.NewRegistry(),
 		Logger: slog.New(slog.DiscardHandler),
 	}
 }
@@ -46,7 +46,7 @@ func (b *bench) options() Options {
 func (b *bench) run() {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
-	b.enforcer.held = b.options().Held // tests may have changed what the kernel holds
+	b.enforcer.adopted = b.options().Adopted // tests may have changed what the kernel contains
 	go func() { done <- b.enforcer.Run(ctx) }()
 	b.t.Cleanup(func() {
 		cancel()

@@ -22,7 +22,7 @@ func TestABlockReachesTheKernelAndALiftLeavesIt(t *testing.T) {
 	close(b.caughtUp)
 	blk := b.block("198.51.100.7/32")
 	b.waitEnforced(b.index)
-	if !b.kernel.Holds("198.51.100.7/32") {
+	if !b.kernel.HasPrefix("198.51.100.7/32") {
 		t.Fatal("reported in force, and the kernel does not hold it")
 	}
 	r, err := b.enforcer.receipt(t.Context(), blk)
@@ -31,7 +31,7 @@ func TestABlockReachesTheKernelAndALiftLeavesIt(t *testing.T) {
 	}
 	lifted := b.apply(fsm.LiftBlock{ID: blk.ID}).Block
 	b.waitEnforced(b.index)
-	if b.kernel.Holds("198.51.100.7/32") {
+	if b.kernel.HasPrefix("198.51.100.7/32") {
 		t.Error("lifted, and still in the kernel")
 	}
 	r, err = b.enforcer.receipt(t.Context(), lifted)
@@ -50,7 +50,7 @@ func TestANodeAloneKnowsWhatItDrops(t *testing.T) {
 		r, err := b.enforcer.receipt(t.Context(), blk)
 		return err == nil && r.Enforced && !r.At.IsZero()
 	})
-	if !b.kernel.Holds("198.51.100.7/32") {
+	if !b.kernel.HasPrefix("198.51.100.7/32") {
 		t.Error("reported in force, and the kernel does not hold it")
 	}
 	lifted := b.apply(fsm.LiftBlock{ID: blk.ID}).Block
@@ -100,8 +100,8 @@ func TestTheStateIsCompiledOnce(t *testing.T) {
 	b.enforcer.Begin()
 	close(b.caughtUp)
 	b.waitEnforced(b.index)
-	if n := b.enforcer.resets(); n != 1 || !b.kernel.Holds("198.51.100.7/32") {
-		t.Errorf("compiled %d times, want once; the block is in the kernel: %t", n, b.kernel.Holds("198.51.100.7/32"))
+	if n := b.enforcer.resets(); n != 1 || !b.kernel.HasPrefix("198.51.100.7/32") {
+		t.Errorf("compiled %d times, want once; the block is in the kernel: %t", n, b.kernel.HasPrefix("198.51.100.7/32"))
 	}
 }
 
@@ -184,7 +184,7 @@ func TestAStateOlderThanTheKernelChangesNothing(t *testing.T) {
 	close(b.caughtUp)
 	b.waitEnforced(5)
 	for prefix, want := range map[string]bool{"203.0.113.5/32": true, "198.51.100.2/32": true, "198.51.100.1/32": false} {
-		if b.kernel.Holds(prefix) != want {
+		if b.kernel.HasPrefix(prefix) != want {
 			t.Errorf("%s in the kernel: %v, want %v", prefix, !want, want)
 		}
 	}
@@ -194,8 +194,8 @@ func TestWhileCatchingUpOnlyAdds(t *testing.T) {
 	b := newBench(t, 0, "203.0.113.5/32")
 	b.run()
 	b.block("198.51.100.1/32")
-	b.eventually("the addition arrives", func() bool { return b.kernel.Holds("198.51.100.1/32") })
-	if !b.kernel.Holds("203.0.113.5/32") {
+	b.eventually("the addition arrives", func() bool { return b.kernel.HasPrefix("198.51.100.1/32") })
+	if !b.kernel.HasPrefix("203.0.113.5/32") {
 		t.Fatal("removed what the kernel held before the state was current")
 	}
 	if enforced, _ := b.enforcer.Standing(); enforced != 0 {
@@ -203,7 +203,7 @@ func TestWhileCatchingUpOnlyAdds(t *testing.T) {
 	}
 	close(b.caughtUp)
 	b.waitEnforced(b.index)
-	if b.kernel.Holds("203.0.113.5/32") {
+	if b.kernel.HasPrefix("203.0.113.5/32") {
 		t.Error("caught up, and the leftover is still there")
 	}
 }
@@ -239,13 +239,13 @@ func TestWhatWasStartedAloneStaysOverARestart(t *testing.T) {
 	b.run()
 	close(b.caughtUp)
 	b.waitEnforced(b.index)
-	if !b.kernel.Holds("203.0.113.5/32") {
+	if !b.kernel.HasPrefix("203.0.113.5/32") {
 		t.Error("a block that is due was opened")
 	}
 	b.apply(fsm.FireBlock{ID: due.ID, Revision: due.Revision, At: time.Unix(1_000, 0)})
 	b.waitEnforced(b.index)
-	if !b.kernel.Holds("203.0.113.5/32") || b.kernel.Holds("203.0.113.6/32") {
-		t.Errorf("once it has started the kernel holds %v", b.kernel.Held)
+	if !b.kernel.HasPrefix("203.0.113.5/32") || b.kernel.HasPrefix("203.0.113.6/32") {
+		t.Errorf("once it has started the kernel holds %v", b.kernel.Elements)
 	}
 }
 
@@ -255,7 +255,7 @@ func TestAFleetOlderThanTheKernelKeepsAndSaysSo(t *testing.T) {
 	b.block("198.51.100.1/32")
 	close(b.caughtUp)
 	b.waitEnforced(b.index)
-	if !b.kernel.Holds("203.0.113.5/32") || !b.kernel.Holds("198.51.100.1/32") {
+	if !b.kernel.HasPrefix("203.0.113.5/32") || !b.kernel.HasPrefix("198.51.100.1/32") {
 		t.Error("after the store was replaced, the kernel lost an element that it had, or did not get the new one")
 	}
 	if _, problem := b.enforcer.Standing(); problem == "" {
@@ -278,7 +278,7 @@ func TestAFailedChangeIsKeptAndTriedAgain(t *testing.T) {
 	b.block("198.51.100.3/32")
 	b.kernel.SetFail(nil)
 	b.waitEnforced(b.index)
-	if !b.kernel.Holds("198.51.100.2/32") || !b.kernel.Holds("198.51.100.3/32") {
+	if !b.kernel.HasPrefix("198.51.100.2/32") || !b.kernel.HasPrefix("198.51.100.3/32") {
 		t.Error("the failed change was lost")
 	}
 	if _, p := b.enforcer.Standing(); p != "" {
@@ -299,8 +299,8 @@ func TestALocalGuestsTapIsBoundAtOnce(t *testing.T) {
 	b.eventually("tap and MAC are in the kernel without any commit", func() bool {
 		b.kernel.Mu.Lock()
 		defer b.kernel.Mu.Unlock()
-		_, tap := b.kernel.Held[enforce.Element{Tap: "tap1"}]
-		_, mac := b.kernel.Held[enforce.Element{MAC: fsm.MAC{2, 0, 0, 0, 0, 1}}]
+		_, tap := b.kernel.Elements[enforce.Element{Tap: "tap1"}]
+		_, mac := b.kernel.Elements[enforce.Element{MAC: fsm.MAC{2, 0, 0, 0, 0, 1}}]
 		return tap && mac
 	})
 }
@@ -310,10 +310,10 @@ func TestALocalGuestsTapIsBoundAtOnce(t *testing.T) {
 func TestWhatIsToldLateIsJudgedLater(t *testing.T) {
 	b := newBench(t, 0)
 	tap := enforce.Element{Tap: "tap1"}
-	b.kernel.Held[tap] = struct{}{}
+	b.kernel.Elements[tap] = struct{}{}
 	b.apply(fsm.DeclareVM{ID: "vm1"})
 	b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm1"}})
-	p := pending{view: b.store.View(), want: map[enforce.Element]bool{}, leftover: maps.Clone(b.kernel.Held), unknown: unknownElements{},
+	p := pending{view: b.store.View(), want: map[enforce.Element]bool{}, leftover: maps.Clone(b.kernel.Elements), unknown: unknownElements{},
 		caughtUp: true}
 	for _, reported := range []bool{false, true} {
 		b.enforcer.merge(&p, b.enforcer.compile(t.Context(), batch{view: p.view, reset: !reported}))
@@ -324,8 +324,8 @@ func TestWhatIsToldLateIsJudgedLater(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	if _, held := b.kernel.Held[tap]; !held || len(b.kernel.Freed) > 0 {
-		t.Errorf("held %t, removed meanwhile: %v", held, b.kernel.Freed)
+	if _, present := b.kernel.Elements[tap]; !present || len(b.kernel.Freed) > 0 {
+		t.Errorf("held %t, removed meanwhile: %v", present, b.kernel.Freed)
 	}
 }
 
@@ -352,15 +352,15 @@ func TestWhatIsKeptBackHoldsUpNothing(t *testing.T) {
 	b := newBench(t, 0)
 	mac := fsm.MAC{2, 0, 0, 0, 0, 1}
 	b.apply(fsm.ObserveVM{ID: "vm1", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{{MAC: mac, Tap: "tap1"}}})
-	held := b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm1"},
+	present := b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm1"},
 		Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}}).Block
 	local := enforce.Local{Node: "n1", NICs: enforce.MapOf(map[string][]fsm.NIC{"vm1": {{MAC: mac, Tap: "tap1"}}})}
 	before := enforce.NewCompiler() // computes what an earlier agent process left in the kernel
 	before.Reset(b.store.View(), local)
 	for el := range before.Elements() {
-		b.kernel.Held[el] = struct{}{}
+		b.kernel.Elements[el] = struct{}{}
 	}
-	b.apply(fsm.LiftBlock{ID: held.ID})
+	b.apply(fsm.LiftBlock{ID: present.ID})
 	b.run()
 	close(b.caughtUp)
 	b.waitEnforced(b.index)
@@ -370,7 +370,7 @@ func TestWhatIsKeptBackHoldsUpNothing(t *testing.T) {
 	b.eventually("all of it is gone", func() bool {
 		b.kernel.Mu.Lock()
 		defer b.kernel.Mu.Unlock()
-		return len(b.kernel.Held) == 1
+		return len(b.kernel.Elements) == 1
 	})
 }
 
@@ -378,13 +378,13 @@ func TestWhatIsKeptBackHoldsUpNothing(t *testing.T) {
 // late. One tap belongs to another guest by now. The other one stays blocked until the hypervisor reports that its guest has gone.
 func TestATapIsBlockedUntilItsGuestIsReported(t *testing.T) {
 	b := newBench(t, 0)
-	holds := func(tap string) bool {
+	contains := func(tap string) bool {
 		b.kernel.Mu.Lock()
 		defer b.kernel.Mu.Unlock()
-		_, ok := b.kernel.Held[enforce.Element{Tap: tap}]
+		_, ok := b.kernel.Elements[enforce.Element{Tap: tap}]
 		return ok
 	}
-	b.kernel.Held[enforce.Element{Tap: "tap1"}], b.kernel.Held[enforce.Element{Tap: "tap2"}] = struct{}{}, struct{}{}
+	b.kernel.Elements[enforce.Element{Tap: "tap1"}], b.kernel.Elements[enforce.Element{Tap: "tap2"}] = struct{}{}, struct{}{}
 	b.apply(fsm.DeclareVM{ID: "vm1"})
 	b.apply(fsm.AddBlock{Target: fsm.Target{VM: "vm1"}})
 	b.run()
@@ -393,12 +393,12 @@ func TestATapIsBlockedUntilItsGuestIsReported(t *testing.T) {
 	b.enforcer.SetLocal(func(l *enforce.Local) {
 		l.NICs = enforce.MapOf(map[string][]fsm.NIC{"vm2": {{Tap: "tap2", MAC: fsm.MAC{2, 0, 0, 0, 0, 2}}}})
 	})
-	b.eventually("the tap of another guest is free", func() bool { return !holds("tap2") })
-	if !holds("tap1") {
+	b.eventually("the tap of another guest is free", func() bool { return !contains("tap2") })
+	if !contains("tap1") {
 		t.Error("a tap was freed before anybody said that its guest has gone")
 	}
 	b.enforcer.SetLocal(func(l *enforce.Local) { l.Reported = true })
-	b.eventually("the tap of a guest that has gone is free", func() bool { return !holds("tap1") })
+	b.eventually("the tap of a guest that has gone is free", func() bool { return !contains("tap1") })
 }
 
 // TestALiftIsConfirmedOnceItsTapIsFree: the kernel has blocked a tap since before the start. Only the hypervisor, which answers late, knows
@@ -406,7 +406,7 @@ func TestATapIsBlockedUntilItsGuestIsReported(t *testing.T) {
 func TestALiftIsConfirmedOnceItsTapIsFree(t *testing.T) {
 	for _, target := range []fsm.Target{{VM: "vm1"}, {Account: "shop"}} {
 		b := newBench(t, 0)
-		b.kernel.Held[enforce.Element{Tap: "tap1"}] = struct{}{}
+		b.kernel.Elements[enforce.Element{Tap: "tap1"}] = struct{}{}
 		b.apply(fsm.ObserveVM{ID: "vm1", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1,
 			NICs: []fsm.NIC{{MAC: fsm.MAC{2, 0, 0, 0, 0, 1}, Tap: "tap1"}}})
 		b.apply(fsm.DeclareVM{ID: "vm1", Owner: "shop"})
@@ -438,8 +438,8 @@ func TestAProtectedPrefixOfThisNodeIsFreedBeforeCatchingUp(t *testing.T) {
 	b.run()
 	peer := netip.MustParsePrefix("198.51.100.1/32")
 	b.enforcer.SetLocal(func(l *enforce.Local) { l.Guards = []netip.Prefix{peer} })
-	b.eventually("the peer's address is free", func() bool { return !b.kernel.Holds("198.51.100.0/24") })
-	if !b.kernel.Holds("198.51.100.128/25") {
+	b.eventually("the peer's address is free", func() bool { return !b.kernel.HasPrefix("198.51.100.0/24") })
+	if !b.kernel.HasPrefix("198.51.100.128/25") {
 		t.Error("the rest of the prefix was opened with it")
 	}
 }
@@ -450,14 +450,14 @@ func TestANodesOwnAddressIsFreedByAnOlderState(t *testing.T) {
 	b := newBench(t, 500, "198.51.100.0/24", "198.51.100.0/28", "203.0.113.5/32")
 	b.run()
 	b.enforcer.SetLocal(func(l *enforce.Local) { l.Guards = []netip.Prefix{netip.MustParsePrefix("198.51.100.10/32")} })
-	b.eventually("its address is free", func() bool { return !b.kernel.Holds("198.51.100.0/24") })
+	b.eventually("its address is free", func() bool { return !b.kernel.HasPrefix("198.51.100.0/24") })
 	for _, kept := range []string{"198.51.100.128/25", "198.51.100.11/32", "203.0.113.5/32"} {
-		if !b.kernel.Holds(kept) {
+		if !b.kernel.HasPrefix(kept) {
 			t.Errorf("%s was opened with it", kept)
 		}
 	}
-	if b.kernel.Holds("198.51.100.0/28") || b.kernel.Index != 500 {
-		t.Errorf("at log index %d the kernel holds %v", b.kernel.Index, b.kernel.Held)
+	if b.kernel.HasPrefix("198.51.100.0/28") || b.kernel.Index != 500 {
+		t.Errorf("at log index %d the kernel holds %v", b.kernel.Index, b.kernel.Elements)
 	}
 	// Once the node has caught up, the state decides whether the prefix is blocked.
 	b.block("198.51.100.0/24")
@@ -465,9 +465,9 @@ func TestANodesOwnAddressIsFreedByAnOlderState(t *testing.T) {
 	b.block("203.0.113.6/32")
 	close(b.caughtUp)
 	b.waitEnforced(b.index)
-	if !b.kernel.Holds("198.51.100.128/25") || !b.kernel.Holds("198.51.100.11/32") || b.kernel.Holds("203.0.113.5/32") ||
-		len(b.kernel.Held) != 9 {
-		t.Errorf("caught up, it holds %v", b.kernel.Held)
+	if !b.kernel.HasPrefix("198.51.100.128/25") || !b.kernel.HasPrefix("198.51.100.11/32") || b.kernel.HasPrefix("203.0.113.5/32") ||
+		len(b.kernel.Elements) != 9 {
+		t.Errorf("caught up, it holds %v", b.kernel.Elements)
 	}
 }
 
@@ -478,23 +478,23 @@ func TestTheCanarysElementsStay(t *testing.T) {
 	b.enforcer.canary = canary.Elements()
 	close(b.caughtUp)
 	b.run()
-	held := func(what string) {
+	present := func(what string) {
 		t.Helper()
 		b.kernel.Mu.Lock()
 		defer b.kernel.Mu.Unlock()
 		for _, el := range canary.Elements() {
-			if _, ok := b.kernel.Held[el]; !ok {
+			if _, ok := b.kernel.Elements[el]; !ok {
 				t.Errorf("%s: %v is not in the kernel", what, el)
 			}
 		}
 	}
 	block := b.block("100::7061:6c/128")
 	b.waitEnforced(block.Index)
-	held("blocked")
+	present("blocked")
 	lifted := b.apply(fsm.LiftBlock{ID: block.ID})
 	b.waitEnforced(lifted.Index)
-	held("lifted")
-	if _, ok := b.kernel.Held[enforce.Element{Tap: "palcan1"}]; !ok {
+	present("lifted")
+	if _, ok := b.kernel.Elements[enforce.Element{Tap: "palcan1"}]; !ok {
 		t.Error("the canary's interface palcan1 is not in the kernel")
 	}
 }

@@ -42,8 +42,9 @@ func (e *Enforcer) unsure(index uint64) string {
 	switch {
 	case index == 0:
 		return "this node does not have the fleet's state yet; its kernel enforces the blocks from before the agent's start"
-	case index < e.held.Index:
-		return fmt.Sprintf("the kernel enforces the blocks of log index %d, but this node's state only reaches log index %d", e.held.Index, index)
+	case index < e.adopted.Index:
+		return fmt.Sprintf("the kernel enforces the blocks of log index %d, but this node's state only reaches log index %d",
+			e.adopted.Index, index)
 	}
 	return ""
 }

@@ -49,8 +49,8 @@ func (e *Enforcer) WaitTold(ctx context.Context, index uint64) error {
 	return e.awaitRestrictions(ctx, index)
 }
 
-// Verify reads from the kernel whether it holds everything that applies to a guest with these interfaces, and returns an error if it does
-// not. If an interface needs chains of its own (macvtap, Open vSwitch), they must exist, too.
+// Verify reads from the kernel whether it contains everything that applies to a guest with these interfaces, and returns an error if it
+// does not. If an interface needs chains of its own (macvtap, Open vSwitch), they must exist, too.
 func (e *Enforcer) Verify(ctx context.Context, vm string, nics []fsm.NIC) error {
 	elements, lists := e.needed(vm, nics)
 	open := make(map[string]error)
@@ -117,11 +117,11 @@ func (e *Enforcer) needed(vm string, nics []fsm.NIC) ([]enforce.Element, bool) {
 func (e *Enforcer) UnlessBlocked(mac fsm.MAC, f func() error) error {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if e.compiler.Holds(enforce.Element{MAC: mac}) {
+	if e.compiler.Contains(enforce.Element{MAC: mac}) {
 		return nil
 	}
 	for _, nics := range e.local.NICs.All() {
-		if slices.ContainsFunc(nics, func(n fsm.NIC) bool { return n.MAC == mac && e.compiler.Holds(enforce.Element{Tap: n.Tap}) }) {
+		if slices.ContainsFunc(nics, func(n fsm.NIC) bool { return n.MAC == mac && e.compiler.Contains(enforce.Element{Tap: n.Tap}) }) {
 			return nil
 		}
 	}

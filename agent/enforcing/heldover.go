@@ -73,7 +73,7 @@ func (e *Enforcer) compare(p *pending) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	needed := func(el enforce.Element) {
-		if _, held := p.leftover[el]; held {
+		if _, present := p.leftover[el]; present {
 			delete(p.leftover, el)
 		} else {
 			p.want[el] = true
@@ -155,7 +155,7 @@ func (e *Enforcer) spare(ctx context.Context, p *pending, known unknownElements)
 	}
 	slices.SortFunc(d.Add, enforce.Element.Compare)
 	d.Add = slices.Compact(d.Add)
-	left := slices.DeleteFunc(slices.Clone(d.Add), e.compiler.Holds) // the parts that only the kernel knows
+	left := slices.DeleteFunc(slices.Clone(d.Add), e.compiler.Needs) // the parts that only the kernel knows
 	e.mu.Unlock()
 	if len(d.Remove) == 0 {
 		return nil

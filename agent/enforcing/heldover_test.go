@@ -22,7 +22,7 @@ func (b *bench) formed() {
 // them.
 func TestARecoveredFleetUnblocksNothing(t *testing.T) {
 	b := newBench(t, 900, "203.0.113.5/32", "203.0.113.6/32", "198.51.100.1/32")
-	b.kernel.Held[enforce.Element{Tap: "tap7"}] = struct{}{}
+	b.kernel.Elements[enforce.Element{Tap: "tap7"}] = struct{}{}
 	b.formed()
 	known := b.block("198.51.100.1/32")
 	b.index = 1_000_000 // a new epoch begins beyond all earlier indexes
@@ -39,14 +39,14 @@ func TestARecoveredFleetUnblocksNothing(t *testing.T) {
 	if b.kernel.Index != 900 {
 		t.Errorf("the rules in the kernel have the log index %d, want 900: after a restart, the agent could not tell that they are older than the epoch", b.kernel.Index)
 	}
-	if _, held := b.kernel.Held[enforce.Element{Tap: "tap7"}]; held {
+	if _, present := b.kernel.Elements[enforce.Element{Tap: "tap7"}]; present {
 		t.Error("an interface is held whose name may be another guest's")
 	}
 	// Blocks that the state has can be lifted. So can a new block on an element that only the kernel had.
 	b.apply(fsm.LiftBlock{ID: known.ID})
 	reblocked := b.block("203.0.113.6/32")
 	b.waitEnforced(b.index)
-	if b.kernel.Holds("198.51.100.1/32") || !b.kernel.Holds("203.0.113.5/32") {
+	if b.kernel.HasPrefix("198.51.100.1/32") || !b.kernel.HasPrefix("203.0.113.5/32") {
 		t.Error("a lifted block is still in the kernel, or an element that only the kernel knows is gone")
 	}
 	if p := problem(); !strings.Contains(p, "blocks 1 element from") {
@@ -54,12 +54,12 @@ func TestARecoveredFleetUnblocksNothing(t *testing.T) {
 	}
 	b.apply(fsm.LiftBlock{ID: reblocked.ID})
 	b.waitEnforced(b.index)
-	if b.kernel.Holds("203.0.113.6/32") {
+	if b.kernel.HasPrefix("203.0.113.6/32") {
 		t.Error("what was blocked anew can't be lifted")
 	}
 	b.apply(fsm.SettleEpoch{Epoch: 2})
 	b.waitEnforced(b.index)
-	if b.kernel.Holds("203.0.113.5/32") || problem() != "" || b.kernel.Index != b.index {
+	if b.kernel.HasPrefix("203.0.113.5/32") || problem() != "" || b.kernel.Index != b.index {
 		t.Errorf("after it was settled: index %d, problem %q", b.kernel.Index, problem())
 	}
 }
@@ -74,11 +74,11 @@ func TestAProtectedPrefixFromBeforeTheStartFreesWhatIsHeldOver(t *testing.T) {
 	b.apply(fsm.PutProtected{Prefix: netip.MustParsePrefix("203.0.113.64/32")})
 	b.block("198.51.100.1/32")
 	b.run()
-	b.eventually("the kernel holds what the state does", func() bool { return b.kernel.Holds("198.51.100.1/32") })
+	b.eventually("the kernel holds what the state does", func() bool { return b.kernel.HasPrefix("198.51.100.1/32") })
 	close(b.caughtUp)
 	b.waitEnforced(b.index)
-	if b.kernel.Holds("203.0.113.0/24") || !b.kernel.Holds("203.0.113.128/25") {
-		t.Errorf("the kernel holds %v", b.kernel.Held)
+	if b.kernel.HasPrefix("203.0.113.0/24") || !b.kernel.HasPrefix("203.0.113.128/25") {
+		t.Errorf("the kernel holds %v", b.kernel.Elements)
 	}
 }
 
@@ -97,8 +97,8 @@ func TestAKernelOfAnotherFleetKeepsWhatIsUnknown(t *testing.T) {
 	b.waitEnforced(b.index)
 	b.apply(fsm.LiftBlock{ID: known.ID})
 	b.waitEnforced(b.index)
-	if b.kernel.Holds("198.51.100.1/32") || !b.kernel.Holds("203.0.113.0/24") || !b.kernel.Holds("198.51.100.9/32") {
-		t.Errorf("the kernel holds %v", b.kernel.Held)
+	if b.kernel.HasPrefix("198.51.100.1/32") || !b.kernel.HasPrefix("203.0.113.0/24") || !b.kernel.HasPrefix("198.51.100.9/32") {
+		t.Errorf("the kernel holds %v", b.kernel.Elements)
 	}
 	for id, confirmed := range map[string]bool{before.ID: false, known.ID: true} {
 		lifted, _ := b.store.View().Block(id)
@@ -111,14 +111,14 @@ func TestAKernelOfAnotherFleetKeepsWhatIsUnknown(t *testing.T) {
 	}
 	b.apply(fsm.PutProtected{Prefix: netip.MustParsePrefix("203.0.113.64/32")})
 	b.waitEnforced(b.index)
-	if b.kernel.Holds("203.0.113.0/24") || !b.kernel.Holds("203.0.113.128/25") || !b.kernel.Holds("203.0.113.65/32") {
-		t.Errorf("guarded, the kernel holds %v", b.kernel.Held)
+	if b.kernel.HasPrefix("203.0.113.0/24") || !b.kernel.HasPrefix("203.0.113.128/25") || !b.kernel.HasPrefix("203.0.113.65/32") {
+		t.Errorf("guarded, the kernel holds %v", b.kernel.Elements)
 	}
 	b.index = 1_000
 	b.block("198.51.100.2/32")
 	b.waitEnforced(b.index)
-	if _, p := b.enforcer.Standing(); len(b.kernel.Held) != 1 || p != "" {
-		t.Errorf("at index %d the kernel holds %v, problem %q", b.index, b.kernel.Held, p)
+	if _, p := b.enforcer.Standing(); len(b.kernel.Elements) != 1 || p != "" {
+		t.Errorf("at index %d the kernel holds %v, problem %q", b.index, b.kernel.Elements, p)
 	}
 }
 
@@ -134,11 +134,11 @@ func TestAKernelOfThisEpochIsNotHeldOver(t *testing.T) {
 	b.run()
 	close(b.caughtUp)
 	b.waitEnforced(b.index)
-	if b.kernel.Holds("203.0.113.5/32") {
+	if b.kernel.HasPrefix("203.0.113.5/32") {
 		t.Error("a leftover of this epoch is held")
 	}
 	el := enforce.Element{Prefix: netip.MustParsePrefix("198.51.100.1/32")}
-	if _, held := b.kernel.Held[el]; !held {
+	if _, present := b.kernel.Elements[el]; !present {
 		t.Error("a block is not held")
 	}
 }
@@ -156,13 +156,13 @@ func TestAProtectedPrefixFreesWhatIsHeldOver(t *testing.T) {
 	b.waitEnforced(b.index)
 	b.apply(fsm.PutProtected{Prefix: netip.MustParsePrefix("203.0.113.64/32")})
 	b.waitEnforced(b.index)
-	if b.kernel.Holds("203.0.113.0/24") || b.kernel.Holds("203.0.113.0/25") || !b.kernel.Holds("203.0.113.128/25") ||
-		!b.kernel.Holds("203.0.113.65/32") {
-		t.Errorf("guarded, the kernel holds %v", b.kernel.Held)
+	if b.kernel.HasPrefix("203.0.113.0/24") || b.kernel.HasPrefix("203.0.113.0/25") || !b.kernel.HasPrefix("203.0.113.128/25") ||
+		!b.kernel.HasPrefix("203.0.113.65/32") {
+		t.Errorf("guarded, the kernel holds %v", b.kernel.Elements)
 	}
 	b.apply(fsm.SettleEpoch{Epoch: 2})
 	b.waitEnforced(b.index)
-	if len(b.kernel.Held) != 1 || !b.kernel.Holds("203.0.113.0/26") {
-		t.Errorf("after the epoch was settled, the kernel holds %v, want only the prefix of block %s", b.kernel.Held, known.ID)
+	if len(b.kernel.Elements) != 1 || !b.kernel.HasPrefix("203.0.113.0/26") {
+		t.Errorf("after the epoch was settled, the kernel holds %v, want only the prefix of block %s", b.kernel.Elements, known.ID)
 	}
 }

@@ -68,7 +68,7 @@ func (f *inForce) distrust() {
 	f.earlier = receipt{}
 }
 
-// firstMatch is called once per process, when the kernel holds everything in the state for the first time.
+// firstMatch is called once per process, when the kernel contains everything in the state for the first time.
 func (f *inForce) firstMatch(view *fsm.View, ours func(*fsm.Block) bool, now time.Time) {
 	f.startAt, f.unsaved = now, nil
 	if f.earlier.At.IsZero() {

@@ -19,7 +19,7 @@ import (
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
-// Files in the directory of the boot ruleset, with the times since when the kernel has held each block.
+// Files in the directory of the boot ruleset, with the times since when the kernel has contained each block.
 const (
 	blockTimes = "times-blocks.json"
 	listTimes  = "times-lists.json"

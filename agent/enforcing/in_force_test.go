@@ -25,7 +25,7 @@ func (b *listBench) restart(dir string, intact bool) (stop func()) {
 	b.caughtUp = make(chan struct{})
 	b.lists = b.newLists(dir, intact)
 	o := b.options()
-	o.Lists, o.TimesDir, o.Held.Intact = b.lists, dir, intact
+	o.Lists, o.TimesDir, o.Adopted.Intact = b.lists, dir, intact
 	b.enforcer = New(o)
 	b.enforcer.Begin()
 	b.enforcer.SetLocal(func(l *enforce.Local) { l.Reported = true })

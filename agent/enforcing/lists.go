@@ -50,7 +50,7 @@ type Lists struct {
 	standing // of the lists; its mu guards all fields below
 	local    *enforce.Local
 	inForce
-	holds      bool                       // the kernel has lists
+	hasLists   bool                       // the kernel has lists
 	devicesSet bool                       // SetDevices has told the kernel which interfaces need rules of their own
 	kept       string                     // why the kernel still has lists from before the start; "" if it has none
 	dropped    map[string]enforce.Counter // what the kernel dropped, by block

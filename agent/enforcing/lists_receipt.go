@@ -41,7 +41,7 @@ func (e *Lists) record(w *listWork, kept string) {
 	e.mu.Lock()
 	defer e.mu.Unlock()
 	if e.startAt.IsZero() && w.floor == 0 {
-		e.distrust() // the kernel held no lists when this agent started
+		e.distrust() // the kernel contained no lists when this agent started
 	}
 	e.date(w.view, w.events, onList, now)
 	for _, ev := range w.events {
@@ -53,7 +53,7 @@ func (e *Lists) record(w *listWork, kept string) {
 	if kept != "" && kept != e.problem {
 		e.log.Warn(kept)
 	}
-	e.problem, e.kept, e.holds = kept, kept, w.brought != nil && !w.brought.Empty()
+	e.problem, e.kept, e.hasLists = kept, kept, w.brought != nil && !w.brought.Empty()
 	e.reach(index, e.metrics.enforced)
 }
 
@@ -101,7 +101,7 @@ func (e *Lists) Receipt(v *fsm.View, b *fsm.Block) fsm.BlockReport {
 func (e *Lists) open() string {
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if !e.holds || e.local == nil {
+	if !e.hasLists || e.local == nil {
 		return ""
 	}
 	return unlisted(e.local.NICs.All(), e.devicesSet, e.loose())

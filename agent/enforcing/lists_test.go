@@ -122,7 +122,7 @@ func (k *fakeListKernel) calls() []nft.ListChange {
 	return slices.Clone(k.brought)
 }
 
-func (k *fakeListKernel) holds(s string) bool {
+func (k *fakeListKernel) contains(s string) bool {
 	all := k.calls()
 	return len(all) > 0 && all[len(all)-1].Lists.Contains(enforce.ListElement{Direction: fsm.Both, Prefix: netip.MustParsePrefix(s)})
 }
@@ -214,7 +214,7 @@ func TestAListThatWasStartedAloneStaysOverARestart(t *testing.T) {
 			t.Errorf("at log index %d, the lists that an earlier agent process left in the kernel were removed", c.Index)
 		}
 	}
-	if last := all[len(all)-1]; !last.Remove || !b.kernel.holds("198.51.100.0/24") {
+	if last := all[len(all)-1]; !last.Remove || !b.kernel.contains("198.51.100.0/24") {
 		t.Errorf("in the end: %+v", last)
 	}
 }
@@ -245,7 +245,7 @@ func TestABlockOnAListIsConfirmedWhenItsContentIsInTheKernel(t *testing.T) {
 	if r := b.lists.Receipt(b.store.View(), block); !r.Enforced || r.Index < block.Index || r.At.IsZero() {
 		t.Errorf("receipt %+v", r)
 	}
-	if !b.kernel.holds("198.51.100.0/24") || b.kernel.holds("192.0.2.0/24") || !b.kernel.holds("192.0.2.128/26") {
+	if !b.kernel.contains("198.51.100.0/24") || b.kernel.contains("192.0.2.0/24") || !b.kernel.contains("192.0.2.128/26") {
 		t.Error("want the whole list in the kernel, except this node's own address")
 	}
 
@@ -263,7 +263,7 @@ func TestABlockOnAListIsConfirmedWhenItsContentIsInTheKernel(t *testing.T) {
 	}
 	lifted := b.apply(fsm.LiftBlock{ID: block.ID}).Block
 	b.enforced(b.index)
-	if r := b.lists.Receipt(b.store.View(), lifted); !r.Enforced || b.kernel.holds("198.51.100.0/24") {
+	if r := b.lists.Receipt(b.store.View(), lifted); !r.Enforced || b.kernel.contains("198.51.100.0/24") {
 		t.Errorf("lifted: receipt %+v", r)
 	}
 }
@@ -347,7 +347,7 @@ func TestListsOnlyGrowBeforeCatchingUp(t *testing.T) {
 		t.Fatalf("a state older than the kernel changed it: %+v", calls)
 	}
 	b.put("feed", "203.0.113.0/24")
-	b.eventually("the state is as new as the kernel", func() bool { return b.kernel.holds("203.0.113.0/24") })
+	b.eventually("the state is as new as the kernel", func() bool { return b.kernel.contains("203.0.113.0/24") })
 	for _, c := range b.kernel.calls() {
 		if c.Remove || c.Index < 6 {
 			t.Errorf("before catching up: removals %t, index %d", c.Remove, c.Index)

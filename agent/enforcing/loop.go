@@ -37,8 +37,8 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	wg.Go(func() { e.watch(ctx) }) // in a goroutine of its own, because no block may wait for a check of many elements
 	wg.Go(func() { e.times.keep(ctx, e.timesToSave) })
-	p := pending{want: map[enforce.Element]bool{}, unknown: unknownElements{}, leftover: e.held.Elements, floor: e.held.Index}
-	e.held.Elements = nil
+	p := pending{want: map[enforce.Element]bool{}, unknown: unknownElements{}, leftover: e.adopted.Elements, floor: e.adopted.Index}
+	e.adopted.Elements = nil
 	changed := func(b batch) {
 		if !e.hasBegun() {
 			p.early = b.view

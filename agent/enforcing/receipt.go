@@ -53,7 +53,7 @@ func (e *Enforcer) receipt(ctx context.Context, b *fsm.Block) (fsm.BlockReport, 
 	local, kept, unknown := e.local, e.keptTaps, ""
 	if (b.State.Over() || b.Paused()) && len(e.unknown) > 0 {
 		for _, el := range e.compiler.Needs(b) {
-			if _, held := e.unknown[el]; held && !e.compiler.Holds(el) {
+			if _, present := e.unknown[el]; present && !e.compiler.Contains(el) {
 				unknown = el.String() + " is still blocked, because the kernel blocked it before the fleet was recovered; block it again and lift that block"
 				break
 			}

@@ -19,7 +19,7 @@ func (e *Enforcer) Restrict(of restrict.Any, o restrict.Options) (run func(conte
 		Empty:     func() bool { return !of.Status().Active },
 	}, o.Log)
 	r.restriction = of
-	o.Floor, o.Wake = e.held.Index, func() { loop.Wake(r.localCh) }
+	o.Floor, o.Wake = e.adopted.Index, func() { loop.Wake(r.localCh) }
 	of.Open(o)
 	return func(ctx context.Context) error {
 		select {

@@ -14,8 +14,8 @@ import (
 )
 
 // arrivals has the guests that migrate to this node or start here, and what is known about them before the hypervisor reports it: that they
-// were announced (by libvirt's hook), that the kernel holds all elements for them (the gate confirms this), and that they run (from their
-// first packet). It is part of the observer, whose mu guards it.
+// were announced (by libvirt's hook), that the kernel contains all elements for them (the gate confirms this), and that they run (from
+// their first packet). It is part of the observer, whose mu guards it.
 type arrivals struct {
 	gate *gate
 	// listen blocks until the guest with the hardware address sends something from its tap.
@@ -33,7 +33,7 @@ type arrival struct {
 	vm    inventory.VM // as it was announced; its phase is incoming
 	since time.Time
 	shown bool               // the hypervisor has reported it
-	armed bool               // the kernel holds all elements for it
+	armed bool               // the kernel contains all elements for it
 	live  bool               // it has sent a packet
 	stop  context.CancelFunc // ends its listener; nil if there is none
 	were  bool               // it was already defined here when it was announced
@@ -63,8 +63,8 @@ func newArrivals(g *gate, listen func(ctx context.Context, tap string, mac fsm.M
 }
 
 // Expect announces a guest that migrates here. From now on this node's kernel knows the guest's interfaces. Expect returns nil once the
-// kernel holds all elements for the guest and the features are ready for it. Otherwise it returns the error of a feature, or the reason why
-// the kernel was not ready when ctx ended. The guest stays expected unless Dismiss is called.
+// kernel contains all elements for the guest and the features are ready for it. Otherwise it returns the error of a feature, or the reason
+// why the kernel was not ready when ctx ended. The guest stays expected unless Dismiss is called.
 func (o *Observer) Expect(ctx context.Context, vm inventory.VM) error {
 	vm.Phase = fsm.PhaseIncoming
 	view := o.store.View()

@@ -13,7 +13,7 @@ import (
 	"github.com/palisade/palisade/internal/util/wan"
 )
 
-// setArmed records that the kernel holds all elements for a guest, unless its taps are no longer those that were verified.
+// setArmed records that the kernel contains all elements for a guest, unless its taps are no longer those that were verified.
 func (o *Observer) setArmed(a *arrival, verified inventory.VM) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

@@ -185,7 +185,7 @@ func TestALiveMigrationWithTheHook(t *testing.T) {
 		}
 		b.bench.kernel.Mu.Lock()
 		for _, el := range []enforce.Element{{MAC: fsm.MAC{2, 1}}, {Prefix: netip.MustParsePrefix("192.0.2.7/32")}} {
-			if _, ok := b.bench.kernel.Held[el]; !ok {
+			if _, ok := b.bench.kernel.Elements[el]; !ok {
 				t.Errorf("let in, and the kernel does not hold %v", el)
 			}
 		}
@@ -221,36 +221,37 @@ func TestABlockedGuestThatIsNewStartsCut(t *testing.T) {
 		b.apply(elsewhere(), fsm.AddBlock{Target: fsm.Target{VM: "vm1"}}, fsm.ObserveVM{ID: "vm1", Node: "n2", Phase: fsm.PhaseRemoved, Epoch: 1})
 		close(b.bench.caughtUp)
 		b.report()
-		holds := func() bool {
+		contains := func() bool {
 			b.bench.kernel.Mu.Lock()
 			defer b.bench.kernel.Mu.Unlock()
-			_, held := b.bench.kernel.Held[enforce.Element{MAC: fsm.MAC{2, 1}}]
-			return held
+			_, present := b.bench.kernel.Elements[enforce.Element{MAC: fsm.MAC{2, 1}}]
+			return present
 		}
-		if holds() {
+		if contains() {
 			t.Fatal("the kernel holds the hardware address of a VM that is gone")
 		}
 		starts := func() {
 			t.Helper()
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
-			if err := b.observer.Starts(ctx, inventory.VM{ID: "vm1", Kind: "kvm", NICs: []fsm.NIC{{MAC: fsm.MAC{2, 1}}}}); err != nil || !holds() {
+			if err := b.observer.Starts(ctx, inventory.VM{ID: "vm1", Kind: "kvm", NICs: []fsm.NIC{{MAC: fsm.MAC{2, 1}}}}); err != nil ||
+				!contains() {
 				t.Fatalf("Starts failed, or returned before the kernel blocked the VM's hardware address: %v", err)
 			}
 		}
 		starts()
 		b.observer.Dismiss("vm1") // the start failed
 		synctest.Wait()
-		if holds() {
+		if contains() {
 			t.Error("it did not start, and the kernel still holds its hardware address")
 		}
 		starts()
 		b.report(vm("vm1", fsm.PhaseStopped))
-		if !holds() {
+		if !contains() {
 			t.Error("the VM's hardware address is not blocked while the VM is defined but does not run yet")
 		}
 		b.report(vm("vm1", fsm.PhaseRunning))
-		if !holds() {
+		if !contains() {
 			t.Error("the VM's hardware address is not blocked when the VM runs")
 		}
 		b.phase(t, "running n1")
@@ -323,7 +324,7 @@ func TestTheGateWaitsForTheKernel(t *testing.T) {
 		b.expectReports(t, "let in", "vm1 incoming armed")
 
 		b.bench.kernel.Mu.Lock()
-		clear(b.bench.kernel.Held) // as if another program had flushed nftables
+		clear(b.bench.kernel.Elements) // as if another program had flushed nftables
 		b.bench.kernel.Mu.Unlock()
 		if err := b.expect(t, time.Second); err == nil || errors.Is(err, ErrNotReady) {
 			t.Errorf("want a refusal because the guest's block is missing from the kernel, got %v", err)
@@ -380,9 +381,9 @@ func TestTheGateConfirmsWhatItLookedAt(t *testing.T) {
 			b.bench.kernel.Mu.Lock()
 			defer b.bench.kernel.Mu.Unlock()
 			if lost {
-				delete(b.bench.kernel.Held, mac)
+				delete(b.bench.kernel.Elements, mac)
 			} else {
-				b.bench.kernel.Held[mac] = struct{}{}
+				b.bench.kernel.Elements[mac] = struct{}{}
 			}
 		}
 		lose(true) // another program has removed elements, so the confirmation takes long
@@ -408,14 +409,14 @@ func TestTheGateKnowsAGuestByItsAddresses(t *testing.T) {
 		b.report()
 		synctest.Wait()
 		b.bench.kernel.Mu.Lock()
-		lost := b.bench.kernel.Held
-		b.bench.kernel.Held = map[enforce.Element]struct{}{} // another program has removed them
+		lost := b.bench.kernel.Elements
+		b.bench.kernel.Elements = map[enforce.Element]struct{}{} // another program has removed them
 		b.bench.kernel.Mu.Unlock()
 		if err := b.expect(t, time.Second); err == nil || !strings.Contains(err.Error(), "does not block") {
 			t.Errorf("the kernel lacks a block of the guest, and it is let in: %v", err)
 		}
 		b.bench.kernel.Mu.Lock()
-		b.bench.kernel.Held = lost
+		b.bench.kernel.Elements = lost
 		b.bench.kernel.Mu.Unlock()
 		if err := b.expect(t, time.Second); err != nil {
 			t.Error(err)

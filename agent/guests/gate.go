@@ -18,7 +18,7 @@ type Kernel interface {
 	Guests() iter.Seq2[string, []fsm.NIC]
 	// WaitTold waits until the kernel enforces the state at a log index, and the enforce.Local that this node had at the time of the call.
 	WaitTold(ctx context.Context, index uint64) error
-	// Verify returns an error unless the kernel holds everything that applies to a guest with these interfaces.
+	// Verify returns an error unless the kernel contains everything that applies to a guest with these interfaces.
 	Verify(ctx context.Context, vm string, nics []fsm.NIC) error
 	// Standing returns the log index that the kernel enforces, and why it is behind the state.
 	Standing() (enforced uint64, problem string)
@@ -57,7 +57,7 @@ func (g *gate) current(ctx context.Context) error {
 	return nil
 }
 
-// confirm returns nil once the kernel holds all elements for a guest, or the reason why not when ctx ends.
+// confirm returns nil once the kernel contains all elements for a guest, or the reason why not when ctx ends.
 func (g *gate) confirm(ctx context.Context, vm *inventory.VM) error {
 	if err := g.current(ctx); err != nil {
 		return err
@@ -65,7 +65,7 @@ func (g *gate) confirm(ctx context.Context, vm *inventory.VM) error {
 	return g.verified(ctx, vm)
 }
 
-// verified waits until the kernel holds everything that this node's own state says of the guest. It does not ask the leader for a newer
+// verified waits until the kernel contains everything that this node's own state says of the guest. It does not ask the leader for a newer
 // state.
 func (g *gate) verified(ctx context.Context, vm *inventory.VM) error {
 	for {

@@ -52,7 +52,7 @@ func (k *timedKernel) Apply(ctx context.Context, d enforce.Delta) error {
 	return err
 }
 
-func (k *timedKernel) held(tap string) (time.Time, bool) {
+func (k *timedKernel) present(tap string) (time.Time, bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	at, ok := k.since[tap]
@@ -76,7 +76,7 @@ func TestSlowANodeWithAThousandGuests(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer func() { _ = kernel.Close() }()
-	held, err := kernel.Adopt(t.Context())
+	present, err := kernel.Adopt(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -84,7 +84,7 @@ func TestSlowANodeWithAThousandGuests(t *testing.T) {
 	k := &timedKernel{Kernel: kernel, since: map[string]time.Time{}}
 	close(b.caughtUp)
 	e := enforcing.New(enforcing.Options{
-		Node: "n1", Store: b.store, CaughtUp: b.caughtUp, Kernel: k, Held: held, Registry: prometheus.NewRegistry(),
+		Node: "n1", Store: b.store, CaughtUp: b.caughtUp, Kernel: k, Adopted: present, Registry: prometheus.NewRegistry(),
 		Logger: slog.New(slog.DiscardHandler),
 	})
 	e.Begin()
@@ -110,7 +110,7 @@ func TestSlowANodeWithAThousandGuests(t *testing.T) {
 		makeTaps(t, ns, from, from+scaleTaps/4)
 		b.eventually("all of them are in the kernel", func() bool {
 			for i := from; i < from+scaleTaps/4; i++ {
-				if _, ok := k.held(scaleTap(i)); !ok {
+				if _, ok := k.present(scaleTap(i)); !ok {
 					return false
 				}
 			}
@@ -124,8 +124,8 @@ func TestSlowANodeWithAThousandGuests(t *testing.T) {
 	var after []time.Duration
 	for i := scaleTaps; i < scaleTaps+scaleFresh; i++ {
 		makeTaps(t, ns, i, i+1)
-		b.eventually("the tap is in the kernel", func() bool { _, ok := k.held(scaleTap(i)); return ok })
-		at, _ := k.held(scaleTap(i))
+		b.eventually("the tap is in the kernel", func() bool { _, ok := k.present(scaleTap(i)); return ok })
+		at, _ := k.present(scaleTap(i))
 		after = append(after, at.Sub(seen.at(scaleTap(i))))
 	}
 	slices.Sort(after)

@@ -56,13 +56,13 @@ func TestLoadReplacesACopy(t *testing.T) {
 			kernel, done := load()
 			rules := n.Run("nft", "list", "ruleset")
 			stale := strings.Contains(rules, "vnet1") || strings.Contains(rules, "203.0.113.")
-			if done.Held || done.Index != index || stale || strings.Contains(rules, "192.0.2.1") != (index > 0) {
+			if done.InKernel || done.Index != index || stale || strings.Contains(rules, "192.0.2.1") != (index > 0) {
 				t.Fatalf("%+v\n%s", done, rules)
 			}
 
 			check(kernel.Apply(t.Context(), enforce.Delta{Index: 20, Add: []enforce.Element{{Tap: "vnet2"}}}))
 			rules = n.Run("nft", "list", "ruleset")
-			if _, done := load(); !done.Held || n.Run("nft", "list", "ruleset") != rules {
+			if _, done := load(); !done.InKernel || n.Run("nft", "list", "ruleset") != rules {
 				t.Errorf("on a live node: %+v", done)
 			}
 		})

@@ -17,8 +17,8 @@ func TestOnlyFixedTapsAreLoadedAtBoot(t *testing.T) {
 }
 
 func TestTheTapsOfAProxmoxGuestAreLoadedAtBoot(t *testing.T) {
-	held := map[enforce.Element]struct{}{{Tap: "tap100i0"}: {}, {Tap: "tap100i31"}: {}, {Tap: "tap101i0"}: {}}
-	if got := bootable(held, nil, func(fsm.Kind) bool { return false }); len(got) != 2 || got[0].Tap != "tap100i0" {
+	present := map[enforce.Element]struct{}{{Tap: "tap100i0"}: {}, {Tap: "tap100i31"}: {}, {Tap: "tap101i0"}: {}}
+	if got := bootable(present, nil, func(fsm.Kind) bool { return false }); len(got) != 2 || got[0].Tap != "tap100i0" {
 		t.Errorf("loaded %v", got)
 	}
 }

@@ -20,9 +20,9 @@ import (
 
 // Loaded says what Load did.
 type Loaded struct {
-	// Held reports that the kernel already had Palisade's tables, and not just a copy that nft loaded from a file. In this case Load read
+	// InKernel reports that the kernel already had Palisade's tables, and not just a copy that nft loaded from a file. In this case Load read
 	// no files and changed nothing.
-	Held bool
+	InKernel bool
 	// None reports that there are no files: the node has never been in a fleet.
 	None     bool
 	Elements int    // loaded elements of blocks
@@ -46,28 +46,28 @@ type Options struct {
 func Load(ctx context.Context, kernel *nft.Kernel, lists *nft.Lists, o Options) (Loaded, error) {
 	var done Loaded
 	log := o.Logger
-	blocksHeld, _, err := loaded(ctx, kernel)
+	hasBlocks, _, err := loaded(ctx, kernel)
 	if err != nil {
 		return done, err
 	}
-	listsHeld, listsBegun, err := loaded(ctx, lists)
+	hasLists, listsBegun, err := loaded(ctx, lists)
 	if err != nil {
 		return done, err
 	}
-	if blocksHeld && !listsBegun { // without lists in force there are no tables of lists
+	if hasBlocks && !listsBegun { // without lists in force there are no tables of lists
 		log.Info("the kernel already has Palisade's rules: they are left as they are")
-		done.Held = true
+		done.InKernel = true
 		return done, nil
 	}
 	var noBlocks, noLists bool
 	var blocksErr, listsErr error
-	if !blocksHeld {
+	if !hasBlocks {
 		if o.Empty != nil {
 			o.Empty()
 		}
 		noBlocks, blocksErr = loadBlocks(ctx, o, kernel, &done)
 	}
-	if !listsHeld {
+	if !hasLists {
 		noLists, listsErr = loadLists(ctx, o, lists, &done)
 	}
 	done.None = noBlocks && noLists
@@ -77,12 +77,12 @@ func Load(ctx context.Context, kernel *nft.Kernel, lists *nft.Lists, o Options) 
 	return done, errors.Join(blocksErr, listsErr)
 }
 
-// loaded reports whether the kernel has tables with complete content (held), or tables that an interrupted load has left (begun). A log
+// loaded reports whether the kernel has tables with complete content (present), or tables that an interrupted load has left (begun). A log
 // index is recorded only when the content is complete. A copy has none, so it counts as begun.
 func loaded(ctx context.Context, tables interface {
 	Exists(ctx context.Context) (bool, error)
 	Index(ctx context.Context) (uint64, error)
-}) (held, begun bool, err error) {
+}) (present, begun bool, err error) {
 	exists, err := tables.Exists(ctx)
 	var index uint64
 	if exists && err == nil {
@@ -119,7 +119,7 @@ func loadBlocks(ctx context.Context, o Options, kernel *nft.Kernel, done *Loaded
 	if f.Unknown > 0 {
 		log.Error("a newer version saved elements that this one does not support; they are left out", "file", f.File, "elements", f.Unknown)
 	}
-	held, err := kernel.Adopt(ctx)
+	present, err := kernel.Adopt(ctx)
 	if err != nil {
 		return false, fmt.Errorf("create the tables: %w", err)
 	}
@@ -129,7 +129,7 @@ func loadBlocks(ctx context.Context, o Options, kernel *nft.Kernel, done *Loaded
 	}
 	d := enforce.Delta{Index: f.Index, Add: bootable(f.Elements, o.Guards, func(k fsm.Kind) bool { return missing[k] != nil })}
 	if copied {
-		d.Remove = surplus(held, d.Add)
+		d.Remove = surplus(present, d.Add)
 	}
 	if err := kernel.Apply(ctx, d); err != nil {
 		return false, fmt.Errorf("load the saved ruleset: %w", err)
@@ -142,23 +142,23 @@ func loadBlocks(ctx context.Context, o Options, kernel *nft.Kernel, done *Loaded
 // trimCopy corrects a copy of the tables when there are no saved blocks to replace it. If the node never saved any, all elements go. If its
 // files can't be read, trimCopy fails closed: the blocks stay, except for interface names and protected prefixes.
 func trimCopy(ctx context.Context, o Options, kernel *nft.Kernel, neverSaved bool) error {
-	held, err := kernel.Adopt(ctx)
+	present, err := kernel.Adopt(ctx)
 	if err != nil {
 		return fmt.Errorf("read the copy of the tables: %w", err)
 	}
 	var kept []enforce.Element
 	if !neverSaved {
-		kept = bootable(held.Elements, o.Guards, func(fsm.Kind) bool { return false })
+		kept = bootable(present.Elements, o.Guards, func(fsm.Kind) bool { return false })
 	}
-	if err := kernel.Apply(ctx, enforce.Delta{Add: kept, Remove: surplus(held, kept)}); err != nil {
+	if err := kernel.Apply(ctx, enforce.Delta{Add: kept, Remove: surplus(present, kept)}); err != nil {
 		return fmt.Errorf("remove stale blocks: %w", err)
 	}
 	return nil
 }
 
 // surplus returns the elements in the kernel that are not wanted.
-func surplus(held nft.Held, wanted []enforce.Element) []enforce.Element {
-	rest := maps.Clone(held.Elements)
+func surplus(present nft.Contents, wanted []enforce.Element) []enforce.Element {
+	rest := maps.Clone(present.Elements)
 	for _, e := range wanted {
 		delete(rest, e)
 	}
@@ -198,13 +198,13 @@ func loadLists(ctx context.Context, o Options, kernel *nft.Lists, done *Loaded) 
 // bootable returns the elements to load after a reboot. It leaves out elements that name a guest's interface, because another guest may
 // have an interface of that name now, except for outlastsReboot. It cuts out the protected prefixes. Blocks of a kind that this kernel does
 // not support become drops.
-func bootable(held map[enforce.Element]struct{}, guards []netip.Prefix, missing func(fsm.Kind) bool) []enforce.Element {
-	kept := make(map[enforce.Element]struct{}, len(held))
-	for e := range held {
+func bootable(present map[enforce.Element]struct{}, guards []netip.Prefix, missing func(fsm.Kind) bool) []enforce.Element {
+	kept := make(map[enforce.Element]struct{}, len(present))
+	for e := range present {
 		t, _ := e.Treatment.Terms()
 		lacks := missing(t.Kind) || t.Kind == enforce.Page && missing(fsm.Redirect)
 		switch {
-		case e.Tap != "" && (!outlastsReboot(e, held) || t.Kind == enforce.Bridge):
+		case e.Tap != "" && (!outlastsReboot(e, present) || t.Kind == enforce.Bridge):
 			continue
 		case lacks && (t.Kind == enforce.Page || e == enforce.Element{Treatment: e.Treatment}):
 			continue // the element blocks nothing by itself: it creates a chain, or marks an address for the page of redirects
@@ -224,8 +224,8 @@ func bootable(held map[enforce.Element]struct{}, guards []netip.Prefix, missing 
 
 // outlastsReboot reports whether an element's tap belongs to the same VM after a reboot: it is a fixed tap, or is named after the number of
 // a guest of Proxmox VE. Other hypervisors may use names of that form, but only such a guest has all its possible taps blocked.
-func outlastsReboot(e enforce.Element, held map[enforce.Element]struct{}) bool {
+func outlastsReboot(e enforce.Element, present map[enforce.Element]struct{}) bool {
 	last := enforce.Element{Tap: idscope.LastProxmoxTap(e.Tap), Treatment: e.Treatment}
-	_, holdsLast := held[last]
-	return fsm.FixedTap(e.Tap) || last.Tap != "" && holdsLast
+	_, hasLast := present[last]
+	return fsm.FixedTap(e.Tap) || last.Tap != "" && hasLast
 }

@@ -31,14 +31,14 @@ type savedBench struct {
 	stop     func()
 }
 
-func newSavedBench(t *testing.T, dir string, held ...string) *savedBench {
+func newSavedBench(t *testing.T, dir string, present ...string) *savedBench {
 	t.Helper()
 	elements := map[enforce.Element]struct{}{}
-	for _, s := range held {
+	for _, s := range present {
 		elements[element(s)] = struct{}{}
 	}
 	b := &savedBench{t: t, dir: dir, caughtUp: make(chan struct{})}
-	b.saver = NewSaver(slog.New(slog.DiscardHandler), dir, nft.Held{Index: 5, Elements: elements}, b.caughtUp)
+	b.saver = NewSaver(slog.New(slog.DiscardHandler), dir, nft.Contents{Index: 5, Elements: elements}, b.caughtUp)
 	b.saver.timing = timing{pause: time.Millisecond, share: 1, retryAfter: 5 * time.Millisecond}
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
@@ -158,7 +158,7 @@ func TestAFailingDiskIsToldAndTriedAgain(t *testing.T) {
 // TestBootable: the rules for the boot leave out taps and prefixes that the config protects. Treatments that the kernel does not support
 // become drops.
 func TestBootable(t *testing.T) {
-	held := map[enforce.Element]struct{}{
+	present := map[enforce.Element]struct{}{
 		{Tap: "vnet3"}: {},
 		{Tap: "vnet3", Treatment: "bridge_020000000001"}:                                   {},
 		{MAC: fsm.MAC{2, 0, 0, 0, 0, 1}}:                                                   {},
@@ -177,7 +177,7 @@ func TestBootable(t *testing.T) {
 		netip.MustParsePrefix("192.0.2.0/24"), netip.MustParsePrefix("10.0.0.1/32")}
 	texts := func(missing ...fsm.Kind) string {
 		var out []string
-		for _, e := range bootable(held, guards, func(k fsm.Kind) bool { return slices.Contains(missing, k) }) {
+		for _, e := range bootable(present, guards, func(k fsm.Kind) bool { return slices.Contains(missing, k) }) {
 			if e.Prefix.Addr().Is4() || !e.Prefix.IsValid() {
 				out = append(out, e.String())
 			}
@@ -193,7 +193,7 @@ func TestBootable(t *testing.T) {
 		t.Errorf("without limits and redirects it loads %s\nwant %s", got, want)
 	}
 	v6 := 0
-	for _, e := range bootable(held, guards, func(fsm.Kind) bool { return false }) {
+	for _, e := range bootable(present, guards, func(fsm.Kind) bool { return false }) {
 		if e.Prefix.IsValid() && e.Prefix.Addr().Is6() {
 			v6++
 			if e.Prefix.Contains(netip.MustParseAddr("2001:db8::1")) || e.Treatment != "ports_out_b2_6.25" {

@@ -37,7 +37,7 @@ type Saver struct {
 	wakeful chan struct{}        // wakes the goroutine that writes lists
 
 	// Only for the goroutine that writes blocks.
-	held    map[boot.Packed]struct{}
+	present map[boot.Packed]struct{}
 	written uint64 // log index on disk
 	writer  *boot.BlocksWriter
 	blocked map[string]enforce.BlockedVM // nil until the agent has named all
@@ -51,18 +51,18 @@ type timing struct {
 	retryAfter time.Duration // pause after a failure
 }
 
-// NewSaver returns a Saver that is not running yet. held is what the kernel contains.
-func NewSaver(log *slog.Logger, dir string, held nft.Held, caughtUp <-chan struct{}) *Saver {
-	packed := make(map[boot.Packed]struct{}, len(held.Elements))
-	for e := range held.Elements {
+// NewSaver returns a Saver that is not running yet. present is what the kernel contains.
+func NewSaver(log *slog.Logger, dir string, present nft.Contents, caughtUp <-chan struct{}) *Saver {
+	packed := make(map[boot.Packed]struct{}, len(present.Elements))
+	for e := range present.Elements {
 		packed[boot.Pack(e)] = struct{}{}
 	}
 	return &Saver{
-		log: log, dir: dir, caughtUp: caughtUp, changed: map[boot.Packed]bool{}, index: held.Index,
+		log: log, dir: dir, caughtUp: caughtUp, changed: map[boot.Packed]bool{}, index: present.Index,
 		// This allows five small writes a second. A power cut loses the changes of at most 0.2 s.
 		timing:  timing{pause: 200 * time.Millisecond, share: 20, retryAfter: 10 * time.Second},
 		problem: map[string]error{}, wake: make(chan struct{}, 1), wakeful: make(chan struct{}, 1),
-		held: packed, writer: boot.NewBlocksWriter(dir),
+		present: packed, writer: boot.NewBlocksWriter(dir),
 	}
 }
 
@@ -154,22 +154,22 @@ func (s *Saver) saveBlocks(last bool) error {
 	s.mu.Unlock()
 	d := enforce.Delta{Index: index, Add: make([]enforce.Element, 0, len(changed))}
 	for e, there := range changed {
-		if _, known := s.held[e]; there == known {
+		if _, known := s.present[e]; there == known {
 			continue
 		}
 		if there {
-			s.held[e] = struct{}{}
+			s.present[e] = struct{}{}
 			d.Add = append(d.Add, e.Element())
 		} else {
-			delete(s.held, e)
+			delete(s.present, e)
 			d.Remove = append(d.Remove, e.Element())
 		}
 	}
 	var err error
 	switch {
 	case s.writer.Full():
-		all := make(map[enforce.Element]struct{}, len(s.held))
-		for e := range s.held {
+		all := make(map[enforce.Element]struct{}, len(s.present))
+		for e := range s.present {
 			all[e.Element()] = struct{}{}
 		}
 		s.vmsDue = true

@@ -13,7 +13,7 @@ import (
 
 func TestBlockedVMsAreSavedWithTheBlocks(t *testing.T) {
 	dir := t.TempDir()
-	s := NewSaver(slog.New(slog.DiscardHandler), dir, nft.Held{}, nil)
+	s := NewSaver(slog.New(slog.DiscardHandler), dir, nft.Contents{}, nil)
 	saves := func(want string, changes ...enforce.BlockedVMs) {
 		t.Helper()
 		for _, change := range changes {

@@ -35,7 +35,7 @@ type Drift struct {
 // ReportTo makes d report changes as incidents. It must be called before the first change.
 func (d *Drift) ReportTo(i *Incidents) { d.incidents = i }
 
-// NewDrift returns a Drift for the tables that hold "blocks", "lists" and so on.
+// NewDrift returns a Drift for the tables that contain "blocks", "lists" and so on.
 func NewDrift(reg prometheus.Registerer, tables string) *Drift {
 	to := promauto.With(reg)
 	counter := func(name, help string) prometheus.Counter {
@@ -54,7 +54,7 @@ func NewDrift(reg prometheus.Registerer, tables string) *Drift {
 	}
 }
 
-// Tables returns what the tables hold: "blocks", "lists" and so on.
+// Tables returns what the tables contain: "blocks", "lists" and so on.
 func (d *Drift) Tables() string { return d.tables }
 
 // Found records that another program changed the tables.

@@ -18,9 +18,9 @@ import (
 
 const blocksKind = "blocks"
 
-// Blocks has the elements that a kernel holds for blocks.
+// Blocks has the elements that a kernel contains for blocks.
 type Blocks struct {
-	Index    uint64 // the log index at which the kernel held them
+	Index    uint64 // the log index at which the kernel contained them
 	Elements map[enforce.Element]struct{}
 }
 

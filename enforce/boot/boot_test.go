@@ -54,36 +54,36 @@ func elements() *rapid.Generator[enforce.Element] {
 	})
 }
 
-// After random changes, ReadBlocks returns the elements that are held at the end.
+// After random changes, ReadBlocks returns the elements that are present at the end.
 func TestBlocksAreReadBack(t *testing.T) {
 	n := 0
 	proptest.Check(t, func(rt *rapid.T) {
 		n++
 		dir := filepath.Join(t.TempDir(), strconv.Itoa(n))
 		w := boot.NewBlocksWriter(dir)
-		held := set(rapid.SliceOf(elements()).Draw(rt, "held")...)
+		present := set(rapid.SliceOf(elements()).Draw(rt, "held")...)
 		index := uint64(1)
 		for range rapid.IntRange(1, 6).Draw(rt, "writes") {
 			index += 3
 			if w.Full() || rapid.Bool().Draw(rt, "anew") {
-				if err := w.Begin(boot.Blocks{Index: index, Elements: held}); err != nil {
+				if err := w.Begin(boot.Blocks{Index: index, Elements: present}); err != nil {
 					rt.Fatal(err)
 				}
 				continue
 			}
 			d := enforce.Delta{Index: index}
 			for _, e := range rapid.SliceOf(elements()).Draw(rt, "change") {
-				if _, there := held[e]; there {
+				if _, there := present[e]; there {
 					d.Remove = append(d.Remove, e)
-					delete(held, e)
+					delete(present, e)
 				} else {
 					d.Add = append(d.Add, e)
-					held[e] = struct{}{}
+					present[e] = struct{}{}
 				}
 			}
 			// The same element may have been drawn twice, but the two lists of a Delta are disjoint.
-			d.Add = kept(d.Add, held)
-			d.Remove = gone(d.Remove, held)
+			d.Add = kept(d.Add, present)
+			d.Remove = gone(d.Remove, present)
 			if err := w.Append(d); err != nil {
 				rt.Fatal(err)
 			}
@@ -92,9 +92,9 @@ func TestBlocksAreReadBack(t *testing.T) {
 			rt.Fatal(err)
 		}
 		got, err := boot.ReadBlocks(dir)
-		if err != nil || got.Damaged != nil || got.Unknown != 0 || got.Index != index || !maps.Equal(got.Elements, held) {
+		if err != nil || got.Damaged != nil || got.Unknown != 0 || got.Index != index || !maps.Equal(got.Elements, present) {
 			rt.Fatalf("read index %d with %d elements (%v, %v), want index %d with %d", got.Index, len(got.Elements),
-				got.Damaged, err, index, len(held))
+				got.Damaged, err, index, len(present))
 		}
 	})
 }
@@ -107,32 +107,32 @@ func TestPackedElementsStayTheSame(t *testing.T) {
 	})
 }
 
-func kept(list []enforce.Element, held map[enforce.Element]struct{}) (out []enforce.Element) {
+func kept(list []enforce.Element, present map[enforce.Element]struct{}) (out []enforce.Element) {
 	for _, e := range list {
-		if _, ok := held[e]; ok {
+		if _, ok := present[e]; ok {
 			out = append(out, e)
 		}
 	}
 	return out
 }
 
-func gone(list []enforce.Element, held map[enforce.Element]struct{}) (out []enforce.Element) {
+func gone(list []enforce.Element, present map[enforce.Element]struct{}) (out []enforce.Element) {
 	for _, e := range list {
-		if _, ok := held[e]; !ok {
+		if _, ok := present[e]; !ok {
 			out = append(out, e)
 		}
 	}
 	return out
 }
 
-// If a file is cut off or changed anywhere, ReadBlocks returns what the kernel held at one log index, or reports the damage. It never mixes
-// the elements of two indexes.
+// If a file is cut off or changed anywhere, ReadBlocks returns what the kernel contained at one log index, or reports the damage. It never
+// mixes the elements of two indexes.
 func TestDamageIsNoticed(t *testing.T) {
 	dir := t.TempDir()
 	w := boot.NewBlocksWriter(dir)
-	held := set(prefix("10.0.0.1/32"), prefix("10.0.0.2/32"))
-	states := map[uint64]map[enforce.Element]struct{}{1: maps.Clone(held)}
-	if err := w.Begin(boot.Blocks{Index: 1, Elements: held}); err != nil {
+	present := set(prefix("10.0.0.1/32"), prefix("10.0.0.2/32"))
+	states := map[uint64]map[enforce.Element]struct{}{1: maps.Clone(present)}
+	if err := w.Begin(boot.Blocks{Index: 1, Elements: present}); err != nil {
 		t.Fatal(err)
 	}
 	for i := range uint64(3) {
@@ -141,9 +141,9 @@ func TestDamageIsNoticed(t *testing.T) {
 		if err := w.Append(d); err != nil {
 			t.Fatal(err)
 		}
-		held[d.Add[0]] = struct{}{}
-		delete(held, d.Remove[0])
-		states[d.Index] = maps.Clone(held)
+		present[d.Add[0]] = struct{}{}
+		delete(present, d.Remove[0])
+		states[d.Index] = maps.Clone(present)
 	}
 	if err := w.Close(); err != nil {
 		t.Fatal(err)

@@ -15,8 +15,8 @@ import (
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
-// held returns what a node must drop if a list with these prefixes is blocked. guard is a protected prefix.
-func held(t *testing.T, guard string, prefixes ...string) *enforce.Lists {
+// blockedLists returns what a node must drop if a list with these prefixes is blocked. guard is a protected prefix.
+func blockedLists(t *testing.T, guard string, prefixes ...string) *enforce.Lists {
 	t.Helper()
 	var b fsm.PrefixSetBuilder
 	for _, p := range prefixes {
@@ -66,7 +66,7 @@ func TestListsAreReadBack(t *testing.T) {
 	if _, err := boot.ReadLists(dir, nil); !errors.Is(err, boot.ErrNone) {
 		t.Fatalf("an empty directory: %v", err)
 	}
-	l := held(t, "198.51.100.7/32", "198.51.100.0/24", "203.0.113.9/32", "2001:db8::/64")
+	l := blockedLists(t, "198.51.100.7/32", "198.51.100.0/24", "203.0.113.9/32", "2001:db8::/64")
 	if err := boot.WriteLists(dir, l, 42); err != nil {
 		t.Fatal(err)
 	}
@@ -91,7 +91,7 @@ func TestListsAreReadBack(t *testing.T) {
 
 func TestDamagedListsGiveWayToTheOnesBefore(t *testing.T) {
 	dir := t.TempDir()
-	first, second := held(t, "198.51.100.7/32", "198.51.100.0/24"), held(t, "198.51.100.7/32", "203.0.113.0/24")
+	first, second := blockedLists(t, "198.51.100.7/32", "198.51.100.0/24"), blockedLists(t, "198.51.100.7/32", "203.0.113.0/24")
 	for i, l := range []*enforce.Lists{first, second} {
 		if err := boot.WriteLists(dir, l, uint64(i+1)); err != nil {
 			t.Fatal(err)
@@ -123,7 +123,7 @@ func TestAMillionPrefixes(t *testing.T) {
 	for i := range 1_000_000 {
 		list = append(list, fmt.Sprintf("%d.%d.%d.%d/32", 20+i>>20, i>>12&0xff, i>>4&0xff, i&0xf*16+1))
 	}
-	l := held(t, "198.51.100.7/32", list...)
+	l := blockedLists(t, "198.51.100.7/32", list...)
 	dir := t.TempDir()
 	begin := time.Now()
 	if err := boot.WriteLists(dir, l, 1); err != nil {

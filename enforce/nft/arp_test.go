@@ -49,26 +49,26 @@ func TestARPWithoutABridge(t *testing.T) {
 		{"out", true, false},
 		{"", true, true},
 	} {
-		held := as(c.treatment, tap("rt0"))
-		apply(t, k, uint64(2*i+1), held, nil)
+		present := as(c.treatment, tap("rt0"))
+		apply(t, k, uint64(2*i+1), present, nil)
 		for _, way := range []struct {
 			name string
 			cut  bool
 			ask  func()
 			at   netNS
 		}{{"from the guest", c.from, fromGuest, host}, {"to the guest", c.to, toGuest, guest}} {
-			before := dropped(t, k, held)
+			before := dropped(t, k, present)
 			heard(way.at)
 			if !way.cut {
 				wait.Until(t, string(c.treatment)+": ARP passes "+way.name, func() bool { way.ask(); return heard(way.at) })
 				continue
 			}
-			wait.Until(t, string(c.treatment)+": ARP is dropped "+way.name, func() bool { way.ask(); return dropped(t, k, held) >= before+3 })
+			wait.Until(t, string(c.treatment)+": ARP is dropped "+way.name, func() bool { way.ask(); return dropped(t, k, present) >= before+3 })
 			if heard(way.at) {
 				t.Errorf("%q: ARP passes %s", c.treatment, way.name)
 			}
 		}
-		apply(t, k, uint64(2*i+2), nil, held)
+		apply(t, k, uint64(2*i+2), nil, present)
 	}
 	for _, way := range []struct {
 		ask func()
@@ -78,13 +78,13 @@ func TestARPWithoutABridge(t *testing.T) {
 	}
 }
 
-func dropped(t *testing.T, k *Kernel, held []enforce.Element) uint64 {
+func dropped(t *testing.T, k *Kernel, present []enforce.Element) uint64 {
 	t.Helper()
-	counters, err := k.Counters(t.Context(), held)
+	counters, err := k.Counters(t.Context(), present)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return counters[held[0]].Packets
+	return counters[present[0]].Packets
 }
 
 // TestWithoutARP: a kernel without nftables for ARP enforces everything else, and the log says so. Once the kernel supports ARP, its table
@@ -147,9 +147,9 @@ func TestFloodsDoNotCount(t *testing.T) {
 	}
 	wait.Until(t, "the guest hears its segment", func() bool { broadcast(b.Innocent.NS, "eth0"); return heard(guest) })
 	for i, treatment := range []enforce.Treatment{"in", ""} {
-		held := as(treatment, tap("vnet1"), mac("52:54:00:00:00:02"), prefix("10.7.0.2"))
+		present := as(treatment, tap("vnet1"), mac("52:54:00:00:00:02"), prefix("10.7.0.2"))
 		sum := func() (n uint64) {
-			counters, err := k.Counters(t.Context(), held)
+			counters, err := k.Counters(t.Context(), present)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -158,7 +158,7 @@ func TestFloodsDoNotCount(t *testing.T) {
 			}
 			return n
 		}
-		apply(t, k, uint64(2*i+1), held, nil)
+		apply(t, k, uint64(2*i+1), present, nil)
 		heard(guest)
 		for range 3 {
 			wait.Until(t, "the node hears the segment", func() bool { broadcast(b.Innocent.NS, "eth0"); return heard(host) })
@@ -172,7 +172,7 @@ func TestFloodsDoNotCount(t *testing.T) {
 		if before := sum(); treatment == "" {
 			wait.Until(t, "what the guest sends counts", func() bool { broadcast(guest, "eth0"); return sum() >= before+3 })
 		}
-		apply(t, k, uint64(2*i+2), nil, held)
+		apply(t, k, uint64(2*i+2), nil, present)
 		wait.Until(t, "the guest hears its segment again", func() bool { broadcast(b.Innocent.NS, "eth0"); return heard(guest) })
 	}
 }

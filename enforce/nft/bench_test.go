@@ -16,11 +16,11 @@ func vmBlock() []enforce.Element {
 
 // BenchmarkApply measures adding and lifting the block of one VM, with reading back. p50 and p99 are those of a single Apply.
 func BenchmarkApply(b *testing.B) {
-	for _, held := range []int{0, 100_000} {
-		b.Run(fmt.Sprintf("held=%d", held), func(b *testing.B) {
+	for _, present := range []int{0, 100_000} {
+		b.Run(fmt.Sprintf("held=%d", present), func(b *testing.B) {
 			n := newNetNS(b)
 			k := adopted(b, n, func(o *Options) { o.ExactSize = 65_536 })
-			apply(b, k, 1, addresses(held), nil)
+			apply(b, k, 1, addresses(present), nil)
 			took := make([]time.Duration, 0, 2*b.N)
 			block := vmBlock()
 			index := uint64(1)

@@ -146,7 +146,7 @@ func (k *Kernel) readBackChains(ctx context.Context, list []blocklayout.Change, 
 	return nil
 }
 
-// queries appends, for each change, a query for each set that holds the element, or held it before it was deleted (gone).
+// queries appends, for each change, a query for each set that contains the element, or contained it before it was deleted (gone).
 func (k *Kernel) queries(list []nfnetlink.Query, changes []blocklayout.Change, gone bool) []nfnetlink.Query {
 	list = slices.Grow(list, len(changes)*len(k.families))
 	for i := range changes {

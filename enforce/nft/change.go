@@ -19,7 +19,7 @@ import (
 // idempotent. A delta of up to Options.ChunkElements is one transaction. A larger one takes several: additions come first, and the log
 // index comes with the last.
 //
-// After an error it opens a new connection, reads everything, and restores all that the kernel should hold, which also undoes changes by
+// After an error it opens a new connection, reads everything, and restores all that the kernel should contain, which also undoes changes by
 // other programs. It returns an error only if that fails, too. Then a part of the delta may be in force, and the next Apply continues from
 // there: the caller may repeat the delta, send the next one, or call Adopt.
 func (k *Kernel) Apply(ctx context.Context, d enforce.Delta) error {
@@ -79,7 +79,7 @@ func (k *Kernel) apply(ctx context.Context, d enforce.Delta) (restored bool, err
 	return true, nil
 }
 
-// restore makes the kernel hold exactly k.want. intact reports whether the tables were as the last change left them.
+// restore makes the kernel contain exactly k.want. intact reports whether the tables were as the last change left them.
 func (k *Kernel) restore(ctx context.Context, index uint64) (intact bool, err error) {
 	intact, err = k.load(ctx)
 	if err != nil {
@@ -101,7 +101,7 @@ func missing(have, want map[enforce.Element]struct{}) (list []enforce.Element) {
 	return list
 }
 
-// locate returns the location of an element. An element of a verdict map that the kernel does not hold gets the first slot (see
+// locate returns the location of an element. An element of a verdict map that the kernel does not contain gets the first slot (see
 // nftset.Base).
 func (k *Kernel) locate(e enforce.Element) (blocklayout.Change, error) {
 	b, key, err := nftset.KeyOf(e)
@@ -110,10 +110,10 @@ func (k *Kernel) locate(e enforce.Element) (blocklayout.Change, error) {
 		return c, err
 	}
 	c.Chain = string(e.Treatment)
-	if _, held := k.shadow[e]; held {
+	if _, present := k.shadow[e]; present {
 		for k.jumps[c.Place()] != e.Treatment {
 			if c.Base.Slot == math.MaxUint16 {
-				return c, fmt.Errorf("element %v is held, and in no slot", e)
+				return c, fmt.Errorf("element %v is in the kernel, and in no slot", e)
 			}
 			c.Base.Slot++
 		}
@@ -131,7 +131,7 @@ func (k *Kernel) locateAll(add, remove []enforce.Element) (adding, removing []bl
 		if err != nil {
 			return nil, nil, err
 		}
-		if _, held := k.shadow[e]; c.Chain != "" && !held {
+		if _, present := k.shadow[e]; c.Chain != "" && !present {
 			for k.jumps[c.Place()] != "" || taken[c.Place()] {
 				c.Base.Slot++
 			}
@@ -144,7 +144,8 @@ func (k *Kernel) locateAll(add, remove []enforce.Element) (adding, removing []bl
 		if err != nil {
 			return nil, nil, err
 		}
-		if _, held := k.shadow[e]; c.Chain == "" || held { // an element that is not held has no slot; the first slot may have another element
+		// An element that is not in the kernel has no slot. The first slot may have another element.
+		if _, present := k.shadow[e]; c.Chain == "" || present {
 			removing = append(removing, c)
 		}
 	}
@@ -185,11 +186,11 @@ func (k *Kernel) change(ctx context.Context, index uint64, addElements, removeEl
 	return nil
 }
 
-// changesOf returns the changes whose elements the kernel has (held) or lacks (!held).
-func (k *Kernel) changesOf(list []blocklayout.Change, held bool) []blocklayout.Change {
+// changesOf returns the changes whose elements the kernel has (present) or lacks (!present).
+func (k *Kernel) changesOf(list []blocklayout.Change, present bool) []blocklayout.Change {
 	some := make([]blocklayout.Change, 0, len(list))
 	for _, c := range list {
-		if _, ok := k.shadow[c.Element]; ok == held {
+		if _, ok := k.shadow[c.Element]; ok == present {
 			some = append(some, c)
 		}
 	}

@@ -160,7 +160,7 @@ func (k *Kernel) checkElements(ctx context.Context, list []enforce.Element, d *D
 	}
 	changes, direct := make([]blocklayout.Change, 0, len(list)), blocklayout.DirectOf(k.sets)
 	for _, e := range list {
-		if _, held := k.shadow[e]; !held {
+		if _, present := k.shadow[e]; !present {
 			continue // removed meanwhile
 		}
 		c, err := k.locate(e)
@@ -281,7 +281,7 @@ func (k *Kernel) compareAll(r ruleset.Ruleset) Difference {
 		want = k.shadow
 	}
 	return Difference{
-		Missing: missing(in.Held, want), Unexpected: missing(want, in.Held),
+		Missing: missing(in.Elements, want), Unexpected: missing(want, in.Elements),
 		Index: in.Index, WantIndex: k.index, Problems: in.Problems,
 	}
 }

@@ -51,8 +51,8 @@ func TestCheckAndHeal(t *testing.T) {
 				t.Parallel()
 				n := newNetNS(t)
 				k := adopted(t, n, func(o *Options) { o.ExactSize = 4096 })
-				held := slices.Concat(story(), kindStory(), many[:size])
-				apply(t, k, 9, held, nil)
+				present := slices.Concat(story(), kindStory(), many[:size])
+				apply(t, k, 9, present, nil)
 				check(t, k, true)
 				n.RunInput(c.script, "nft", "-f", "-")
 				k.rest = time.Time{}
@@ -128,10 +128,10 @@ func TestTheRestIsReckoned(t *testing.T) {
 	all := addresses(2 * wholeCheck)
 	few := all[:wholeCheck]
 	for i, c := range []struct {
-		held []enforce.Element
-		most time.Duration
+		present []enforce.Element
+		most    time.Duration
 	}{{few, 200 * time.Millisecond}, {all[wholeCheck:], 400 * time.Millisecond}} {
-		apply(t, k, uint64(i+1), c.held, nil)
+		apply(t, k, uint64(i+1), c.present, nil)
 		k.verifiedAt, k.rest = moment{}, time.Time{}
 		const busy = 150 * time.Millisecond
 		k.mu.Lock() // like a busy host that gives this process no time

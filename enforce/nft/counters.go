@@ -10,9 +10,9 @@ import (
 )
 
 // Counters returns how much traffic of each element was dropped on this node since the element was added, summed over all tables. It does
-// not include what XDP dropped. Elements that the kernel does not hold are left out. Elements that jump to the chain of a treatment have no
-// counters of their own, so the result has zero for them. Their chain has the count: to get it, pass the element of the chain, which has
-// only a Treatment.
+// not include what XDP dropped. Elements that the kernel does not contain are left out. Elements that jump to the chain of a treatment
+// have no counters of their own, so the result has zero for them. Their chain has the count: to get it, pass the element of the chain,
+// which has only a Treatment.
 func (k *Kernel) Counters(ctx context.Context, elements []enforce.Element) (map[enforce.Element]enforce.Counter, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -28,14 +28,14 @@ func (k *Kernel) Counters(ctx context.Context, elements []enforce.Element) (map[
 			return nil, err
 		}
 		t, _ := e.Treatment.Terms()
-		_, held := k.shadow[e]
+		_, present := k.shadow[e]
 		switch {
-		case c.Base.Kind == nftset.Chain && held:
+		case c.Base.Kind == nftset.Chain && present:
 			chains = append(chains, e)
 		case c.Base.Kind == nftset.Chain:
 		case c.Chain == "" && t.Kind != enforce.Page:
 			asked = append(asked, c)
-		case held:
+		case present:
 			counters[e] = enforce.Counter{}
 		}
 	}

@@ -20,7 +20,7 @@ import (
 type Table struct {
 	driver
 	invalid error                       // why the options can't be used
-	held    *featurelayout.Declaration  // what the kernel holds; nil if it is not known
+	current *featurelayout.Declaration  // what the kernel contains; nil if it is not known
 	handles map[nfnetlink.Family]string // of the tables after the last Apply, see replaced
 	rest    time.Time                   // until then Check does not read the tables
 	// These two are like verifiedAt and rest, for the elements of gradual sets.
@@ -34,7 +34,7 @@ const (
 	gradualSteps    = 20   // transactions in a call
 )
 
-// Apply makes the kernel hold these tables and no others of this name. It returns nil after it has read back what it changed. If gradual
+// Apply makes the kernel contain these tables and no others of this name. It returns nil after it has read back what it changed. If gradual
 // sets need further calls, the error is a *table.UnfinishedError.
 func (t *Table) Apply(ctx context.Context, tables ...table.Table) error {
 	t.mu.Lock()
@@ -45,7 +45,7 @@ func (t *Table) Apply(ctx context.Context, tables ...table.Table) error {
 	}
 	for step, done := 0, false; step < gradualSteps && !done && err == nil; step++ {
 		err = t.retryOnce(ctx, func() (err error) {
-			if t.held, done, err = t.bring(ctx, want); err != nil {
+			if t.current, done, err = t.bring(ctx, want); err != nil {
 				return err
 			}
 			t.handles, err = t.readHandles(ctx, slices.Collect(maps.Keys(want.Tables)))
@@ -56,18 +56,18 @@ func (t *Table) Apply(ctx context.Context, tables ...table.Table) error {
 		err = t.hook(ctx, tables)
 	}
 	if err != nil {
-		t.held = nil
+		t.current = nil
 		return fmt.Errorf("change tables %s: %w", t.opts.Table, err)
 	}
-	if sets := want.Unfinished(t.held); len(sets) > 0 {
+	if sets := want.Unfinished(t.current); len(sets) > 0 {
 		return &table.UnfinishedError{Sets: sets}
 	}
 	return nil
 }
 
-// bring changes the kernel toward what is wanted in one transaction, and reads that back. It returns what the kernel holds then, and
+// bring changes the kernel toward what is wanted in one transaction, and reads that back. It returns what the kernel contains then, and
 // whether that is all.
-func (t *Table) bring(ctx context.Context, want *featurelayout.Declaration) (held *featurelayout.Declaration, done bool, err error) {
+func (t *Table) bring(ctx context.Context, want *featurelayout.Declaration) (current *featurelayout.Declaration, done bool, err error) {
 	if _, err := t.connected(); err != nil {
 		return nil, false, err
 	}
@@ -75,7 +75,7 @@ func (t *Table) bring(ctx context.Context, want *featurelayout.Declaration) (hel
 	if err != nil {
 		return nil, false, err
 	}
-	have := t.held
+	have := t.current
 	known := have != nil && !replaced
 	if !known {
 		found, problem, err := t.compare(ctx, want, true)
@@ -150,7 +150,7 @@ func (t *Table) compare(ctx context.Context, want *featurelayout.Declaration,
 func (t *Table) Check(ctx context.Context) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.held == nil {
+	if t.current == nil {
 		return nil
 	}
 	now, err := t.now(ctx)
@@ -161,14 +161,14 @@ func (t *Table) Check(ctx context.Context) error {
 	if t.verifiedAt.undisturbed(now) && !withGradual || time.Now().Before(t.rest) {
 		return nil
 	}
-	found, problem, err := t.compare(ctx, t.held, withGradual)
+	found, problem, err := t.compare(ctx, t.current, withGradual)
 	if err != nil {
 		return t.failed(err)
 	}
 	_, others := found.Count()
 	t.rest = time.Now().Add(restAfter(others))
 	if withGradual {
-		gradual, _ := t.held.Count()
+		gradual, _ := t.current.Count()
 		t.gradualRest = time.Now().Add(restAfter(gradual))
 	}
 	if problem == "" {
@@ -178,7 +178,7 @@ func (t *Table) Check(ctx context.Context) error {
 		}
 	}
 	if problem != "" {
-		t.held = nil
+		t.current = nil
 		return fmt.Errorf("another program changed tables %s: %s", t.opts.Table, problem)
 	}
 	return nil

@@ -34,7 +34,7 @@ func (t *Table) Unenforced() map[string]error {
 	return maps.Clone(t.devices.unenforceable)
 }
 
-// Close closes the connections. The kernel keeps enforcing what it holds.
+// Close closes the connections. The kernel keeps enforcing what it contains.
 func (t *Table) Close() error {
 	t.mu.Lock()
 	_ = t.devices.hangUp() // nothing is pending on it

@@ -18,7 +18,7 @@ import (
 	"github.com/palisade/palisade/enforce/table"
 )
 
-// Supports returns an error if the kernel can't hold these tables: table.ErrUnsupported if it lacks a feature that they need. It changes
+// Supports returns an error if the kernel can't contain these tables: table.ErrUnsupported if it lacks a feature that they need. It changes
 // nothing.
 func (t *Table) Supports(ctx context.Context, tables ...table.Table) error {
 	t.mu.Lock()
@@ -34,15 +34,15 @@ func (t *Table) Supports(ctx context.Context, tables ...table.Table) error {
 	return err
 }
 
-// Elements returns the elements that the kernel holds now, by the name of their set. Sets that have the same name in several families are
-// combined. Sets that rules fill have no elements in the result. Without tables of this name it returns no sets.
+// Elements returns the elements that the kernel contains now, by the name of their set. Sets that have the same name in several families
+// are combined. Sets that rules fill have no elements in the result. Without tables of this name it returns no sets.
 func (t *Table) Elements(ctx context.Context) (map[string]table.Elements, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	found := map[string]map[string]struct{}{}
 	err := t.retryOnce(ctx, func() error { return t.list(ctx, found) })
 	if err != nil {
-		t.held = nil
+		t.current = nil
 		return nil, fmt.Errorf("read tables %s: %w", t.opts.Table, err)
 	}
 	all := make(map[string]table.Elements, len(found))
@@ -103,8 +103,8 @@ func (t *Table) count(ctx context.Context, name string) (map[string]enforce.Coun
 		return nil, err
 	}
 	var tables ruleset.Ruleset
-	if t.held != nil {
-		tables = t.held.Tables
+	if t.current != nil {
+		tables = t.current.Tables
 	} else if _, err := t.read(ctx, ruleset.NoSet, func(r ruleset.Ruleset) bool { tables = r; return true }); err != nil {
 		return nil, err
 	}

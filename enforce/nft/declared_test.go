@@ -189,10 +189,10 @@ func TestTablesAreKeptAsDeclared(t *testing.T) {
 	if after, err := next.now(t.Context()); err != nil || after != before {
 		t.Errorf("a restart wrote to the kernel: %v before, %v after, %v", before, after, err)
 	}
-	held, err := next.Elements(t.Context())
+	current, err := next.Elements(t.Context())
 	for name, want := range map[string]table.Elements{"nodes": table.ElementsOf("127.0.0.1", "192.0.2.3"), "seen": {}} {
-		if got := held[name]; err != nil || len(held) != 2 || !maps.Equal(maps.Collect(got.All()), maps.Collect(want.All())) {
-			t.Errorf("set %s has the elements %v; there are %d sets, want 2; error %v", name, maps.Collect(got.All()), len(held), err)
+		if got := current[name]; err != nil || len(current) != 2 || !maps.Equal(maps.Collect(got.All()), maps.Collect(want.All())) {
+			t.Errorf("set %s has the elements %v; there are %d sets, want 2; error %v", name, maps.Collect(got.All()), len(current), err)
 		}
 	}
 	ns.Run("ping", "-c1", "127.0.0.1")

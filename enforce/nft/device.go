@@ -21,10 +21,10 @@ import (
 type devices struct {
 	hooks
 
-	mu    sync.Mutex // guards hooks and the fields below; taken alone, or after the lock of the Kernel or Lists
-	held  bool       // something is blocked; if not, no table is needed
-	ready bool       // the table has what the others have, so that the base chains may lead there
-	due   bool       // devices came or went, and the table is missing or not needed any more
+	mu       sync.Mutex // guards hooks and the fields below; taken alone, or after the lock of the Kernel or Lists
+	blocking bool       // something is blocked; if not, no table is needed
+	ready    bool       // the table has what the others have, so that the base chains may lead there
+	due      bool       // devices came or went, and the table is missing or not needed any more
 	// refused is why the kernel refused the table, or something that all devices need; nil if it did not.
 	refused error
 }
@@ -47,7 +47,7 @@ func (d *devices) set(list []Device) (first bool) {
 	return first
 }
 
-func (d *devices) missing() bool { return len(d.list) > 0 && d.held && !d.ready }
+func (d *devices) missing() bool { return len(d.list) > 0 && d.blocking && !d.ready }
 
 func (d *devices) unneeded() bool { return d.list != nil && len(d.list) == 0 && d.ready }
 
@@ -91,7 +91,7 @@ func (d *devices) unenforced() map[string]error {
 		why = errDevicesNotReady
 	}
 	switch {
-	case !d.held:
+	case !d.blocking:
 		return nil
 	case why == nil:
 		return maps.Clone(d.unenforceable)
@@ -128,13 +128,13 @@ func (d *driver) findDevices(ctx context.Context) error {
 	return nil
 }
 
-// bringDevices creates the table and the base chains of devices if there are devices and something is blocked (held). add creates the table
-// with everything that the other tables have, and returns its declaration. When no device is left, remove takes the table out of use.
-func (d *driver) bringDevices(ctx context.Context, held bool, add func(context.Context) (*ruleset.Table, error),
+// bringDevices creates the table and the base chains of devices if there are devices and something is blocked (blocking). add creates the
+// table with everything that the other tables have, and returns its declaration. When no device is left, remove takes the table out of use.
+func (d *driver) bringDevices(ctx context.Context, blocking bool, add func(context.Context) (*ruleset.Table, error),
 	remove func(context.Context) error) error {
 	v := &d.devices
 	v.mu.Lock()
-	v.held, v.ready = held, d.hasDevices() && d.tables != nil
+	v.blocking, v.ready = blocking, d.hasDevices() && d.tables != nil
 	missing, unneeded := v.missing(), v.unneeded()
 	v.mu.Unlock()
 	var err error

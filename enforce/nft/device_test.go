@@ -167,9 +167,9 @@ func TestDevicesRestart(t *testing.T) {
 	b.shoot(t, "without a process", party(blocked))
 
 	k = open(t, b.host)
-	held := adopt(t, k)
-	if _, ok := held.Elements[tap(blocked.tap)]; !held.Intact || held.Index != 2 || !ok || len(held.Elements) != 1 {
-		t.Errorf("adopted %+v", held)
+	present := adopt(t, k)
+	if _, ok := present.Elements[tap(blocked.tap)]; !present.Intact || present.Index != 2 || !ok || len(present.Elements) != 1 {
+		t.Errorf("adopted %+v", present)
 	}
 	b.set(t, k)
 	if now := generation(t, k); now != before {
@@ -254,8 +254,8 @@ func TestDevicesDisagree(t *testing.T) {
 		t.Fatal(err)
 	}
 	k = open(t, b.host)
-	if held := adopt(t, k); held.Intact || len(held.Elements) != 2 {
-		t.Errorf("adopted %+v", held)
+	if present := adopt(t, k); present.Intact || len(present.Elements) != 2 {
+		t.Errorf("adopted %+v", present)
 	}
 	b.set(t, k)
 	verify(t, k)
@@ -317,8 +317,8 @@ func TestDevicesRefused(t *testing.T) {
 		t.Errorf("check: %+v, %v", d, err)
 	}
 	verify(t, k)
-	if held := k.shadow; len(held) != 3 {
-		t.Errorf("the other tables hold %v, want 3 elements", held)
+	if present := k.shadow; len(present) != 3 {
+		t.Errorf("the other tables hold %v, want 3 elements", present)
 	}
 	loose := k.Unenforced()
 	for _, s := range []*station{blocked, innocent} {

@@ -22,7 +22,7 @@ type driver struct {
 	families ruleset.Families
 	// tables is the last written or read declaration, without elements; nil if it is not known.
 	tables ruleset.Ruleset
-	// verifiedAt is the moment when the kernel was last found to hold the wanted tables.
+	// verifiedAt is the moment when the kernel was last found to contain the wanted tables.
 	verifiedAt moment
 	// The tables of features use only the hooks of devices, under mu.
 	devices devices
@@ -36,7 +36,7 @@ func (d *driver) open(o Options, table string, chunkElements int) (err error) {
 	return err
 }
 
-// Close closes the connection. The kernel keeps enforcing what it holds.
+// Close closes the connection. The kernel keeps enforcing what it contains.
 func (d *driver) Close() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -34,11 +34,11 @@ func TestAGradualSetIsLoadedOverSeveralCalls(t *testing.T) {
 		if finished && err != nil || !finished && (!unfinished || !slices.Equal(rest.Sets, []string{"many"})) {
 			t.Fatalf("want finished: %t, but the error is %v", finished, err)
 		}
-		held, err := k.Elements(t.Context())
-		if err != nil || held["few"].Len() != 1 || (held["many"].Len() == want.Sets[1].Elements.Len()) != finished {
-			t.Fatalf("want finished: %t, but there are %d and %d elements; error %v", finished, held["few"].Len(), held["many"].Len(), err)
+		present, err := k.Elements(t.Context())
+		if err != nil || present["few"].Len() != 1 || (present["many"].Len() == want.Sets[1].Elements.Len()) != finished {
+			t.Fatalf("want finished: %t, but there are %d and %d elements; error %v", finished, present["few"].Len(), present["many"].Len(), err)
 		}
-		return held["many"]
+		return present["many"]
 	}
 	const count = gradualElements * gradualSteps * 3 / 2
 	apply(openTable(t, ns, "x"), declare(0, count), false)

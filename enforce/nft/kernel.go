@@ -1,6 +1,6 @@
-// Package nft makes the kernel's nf_tables hold the elements that package enforce computes, and verifies them. It owns the tables `bridge
-// palisade`, `arp palisade` and `inet palisade`, the table `netdev palisade` while there are devices that need it, and XDP programs of its
-// own. It changes nothing else. Neither an error nor the start or exit of the process removes a drop.
+// Package nft makes the kernel's nf_tables contain the elements that package enforce computes, and verifies them. It owns the tables
+// `bridge palisade`, `arp palisade` and `inet palisade`, the table `netdev palisade` while there are devices that need it, and XDP
+// programs of its own. It changes nothing else. Neither an error nor the start or exit of the process removes a drop.
 package nft
 
 import (
@@ -33,11 +33,11 @@ type Kernel struct {
 	driver
 	adopted bool
 	sets    map[nftset.ID]*nftset.Live
-	shadow  map[enforce.Element]struct{}       // what the kernel was last seen to hold
+	shadow  map[enforce.Element]struct{}       // what the kernel was last seen to contain
 	jumps   map[nftset.Place]enforce.Treatment // the chains of those elements that have one
 	any     blocklayout.AnyCounts              // the keys in the sets for the first look
 	index   uint64                             // the log index whose blocks the kernel enforces
-	// want is nil unless a change has failed. Then it is what the kernel must hold, and shadow may be wrong.
+	// want is nil unless a change has failed. Then it is what the kernel must contain, and shadow may be wrong.
 	want         map[enforce.Element]struct{}
 	resizeFailed atomic.Bool // see resize
 	rest         time.Time   // until then Check does not ask for all elements
@@ -56,12 +56,12 @@ func Open(o Options) (*Kernel, error) {
 	if err := k.open(o, "palisade", 1_000); err != nil {
 		return nil, err
 	}
-	k.devices.hooks, k.devices.held = newHooks(k.opts, Device.hooked), true
+	k.devices.hooks, k.devices.blocking = newHooks(k.opts, Device.hooked), true
 	k.xdp.NetNS, k.asker.opts = k.opts.NetNS, k.opts
 	return k, nil
 }
 
-// Close closes the connection. The kernel keeps enforcing what it holds.
+// Close closes the connection. The kernel keeps enforcing what it contains.
 func (k *Kernel) Close() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -88,18 +88,18 @@ func (k *Kernel) Index(ctx context.Context) (index uint64, err error) {
 	return index, err
 }
 
-// Held is what Adopt found in the kernel.
-type Held struct {
+// Contents is what Adopt found in the kernel.
+type Contents struct {
 	Index    uint64 // the log index whose blocks the kernel enforces, 0 if none is recorded
 	Elements map[enforce.Element]struct{}
 	// Intact reports that everything was as a Kernel leaves it, so nothing had to be created or repaired.
 	Intact bool
 }
 
-// Adopt reads what the kernel holds. If everything is intact it writes nothing. Otherwise it creates what is missing and repairs
+// Adopt reads what the kernel contains. If everything is intact it writes nothing. Otherwise it creates what is missing and repairs
 // differences, while existing drops stay in force. An element that was deleted from some of the tables is restored. The caller owns the
 // result.
-func (k *Kernel) Adopt(ctx context.Context) (Held, error) {
+func (k *Kernel) Adopt(ctx context.Context) (Contents, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	var intact bool
@@ -111,25 +111,25 @@ func (k *Kernel) Adopt(ctx context.Context) (Held, error) {
 		return err
 	})
 	if err != nil {
-		return Held{}, fmt.Errorf("adopt the kernel: %w", err)
+		return Contents{}, fmt.Errorf("adopt the kernel: %w", err)
 	}
 	k.adopted, k.want = true, nil
 	if err := k.bringDevices(ctx, nil); err != nil {
-		return Held{}, fmt.Errorf("adopt the kernel: %w", err)
+		return Contents{}, fmt.Errorf("adopt the kernel: %w", err)
 	}
-	return k.held(intact), nil
+	return k.contents(intact), nil
 }
 
-func (k *Kernel) held(intact bool) Held {
-	return Held{Index: k.index, Elements: maps.Clone(k.shadow), Intact: intact}
+func (k *Kernel) contents(intact bool) Contents {
+	return Contents{Index: k.index, Elements: maps.Clone(k.shadow), Intact: intact}
 }
 
-// Held returns what the kernel was last found to hold, without reading it again. ok is false if that is not known: before Adopt, and after
-// a failed change.
-func (k *Kernel) Held() (held Held, ok bool) {
+// Contents returns what the kernel was last found to contain, without reading it again. ok is false if that is not known: before Adopt,
+// and after a failed change.
+func (k *Kernel) Contents() (contents Contents, ok bool) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
-	return k.held(true), k.adopted && k.want == nil
+	return k.contents(true), k.adopted && k.want == nil
 }
 
 // load reads the kernel into shadow, and repairs the tables as Adopt describes. intact reports that there was nothing to repair. If the
@@ -152,8 +152,8 @@ func (k *Kernel) load(ctx context.Context) (intact bool, err error) {
 		}
 		in := blocklayout.Inspect(k.families, r, k.newSize)
 		if len(in.Problems) == 0 {
-			k.verifiedAt, k.rest = at, time.Now().Add(restAfter(len(in.Held)))
-			k.tables, k.sets, k.shadow, k.jumps, k.any, k.index = in.Tables, in.Sets, in.Held, in.Jumps, in.Any, in.Index
+			k.verifiedAt, k.rest = at, time.Now().Add(restAfter(len(in.Elements)))
+			k.tables, k.sets, k.shadow, k.jumps, k.any, k.index = in.Tables, in.Sets, in.Elements, in.Jumps, in.Any, in.Index
 			for _, s := range k.sets {
 				s.Changed = time.Now()
 			}

@@ -265,9 +265,9 @@ func TestListsOnDevicesRefused(t *testing.T) {
 	if err := k.Check(t.Context()); err != nil {
 		t.Error(err)
 	}
-	for f, held := range inKernel(t, b.host) {
-		if len(held) != 2 {
-			t.Errorf("%s holds %v", f, held)
+	for f, present := range inKernel(t, b.host) {
+		if len(present) != 2 {
+			t.Errorf("%s holds %v", f, present)
 		}
 	}
 	if open := k.Unenforced(); !errors.Is(open[blocked.tap], unix.EPERM) || len(open) != 2 {

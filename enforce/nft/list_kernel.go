@@ -55,7 +55,7 @@ func OpenLists(o Options) (*Lists, error) {
 	return k, nil
 }
 
-// Close closes the connection. The kernel keeps enforcing what it holds.
+// Close closes the connection. The kernel keeps enforcing what it contains.
 func (k *Lists) Close() error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -63,7 +63,7 @@ func (k *Lists) Close() error {
 	return errors.Join(k.hangUp(), k.devices.close())
 }
 
-// lost closes the connection after an error, and forgets what the kernel holds, so that it is read again.
+// lost closes the connection after an error, and forgets what the kernel contains, so that it is read again.
 func (k *Lists) lost(err error) error {
 	k.forget()
 	return k.failed(err)
@@ -72,7 +72,7 @@ func (k *Lists) lost(err error) error {
 // forget makes the next call read the kernel again. It then finds the sets that wait for Sweep among the unused ones.
 func (k *Lists) forget() { k.have, k.waste, k.abandoned = nil, nil, nil }
 
-// Index returns the log index of the lists in the kernel, 0 if it holds none.
+// Index returns the log index of the lists in the kernel, 0 if it has none.
 func (k *Lists) Index(ctx context.Context) (uint64, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
@@ -98,8 +98,8 @@ func (k *Lists) newSet(b listlayout.Base, n int) *nftset.Live {
 	return &nftset.Live{Name: b.Name(k.newest[b]), Generation: k.newest[b], Size: roomFor(max(least, n+n/32)), Count: n}
 }
 
-// known reads what the kernel holds, unless that is known. If the kernel holds exactly want, then want becomes the live content. Otherwise
-// the sets that were found stay in force until the new content is complete.
+// known reads what the kernel contains, unless that is known. If the kernel contains exactly want, then want becomes the live content.
+// Otherwise the sets that were found stay in force until the new content is complete.
 func (k *Lists) known(ctx context.Context, want *enforce.Lists) error {
 	if _, err := k.connected(); err != nil {
 		return err

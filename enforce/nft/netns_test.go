@@ -26,13 +26,13 @@ func open(t testing.TB, n netNS, change ...func(*Options)) *Kernel {
 	return k
 }
 
-func adopt(t testing.TB, k *Kernel) Held {
+func adopt(t testing.TB, k *Kernel) Contents {
 	t.Helper()
-	held, err := k.Adopt(t.Context())
+	present, err := k.Adopt(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}
-	return held
+	return present
 }
 
 func adopted(t testing.TB, n netNS, change ...func(*Options)) *Kernel {

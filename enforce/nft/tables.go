@@ -51,7 +51,7 @@ func (t *Tables) opened(k io.Closer) {
 	t.open = append(t.open, k)
 }
 
-// Close closes all connections. The kernel keeps what it holds.
+// Close closes all connections. The kernel keeps what it contains.
 func (t *Tables) Close() (err error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -31,7 +31,7 @@ func (s Set) Limit(block string, rate fsm.Rate, d fsm.Direction) (rules []string
 	return rules, meters
 }
 
-// DropAbove is Drop for packets above a rate. Each action needs a rule of its own. The sets hold a separate meter for each value of the
+// DropAbove is Drop for packets above a rate. Each action needs a rule of its own. The sets contain a separate meter for each value of the
 // key.
 func DropAbove(block string, rate fsm.Rate, k Key, d fsm.Direction) (actions []string, meters []table.Set) {
 	add := func(name, limit string) {

@@ -6,7 +6,7 @@ import (
 	"time"
 )
 
-// plan brings the record up to date, as far as the state may be trusted, and returns what the kernel must hold.
+// plan brings the record up to date, as far as the state may be trusted, and returns what the kernel must contain.
 func (r *Enforcer[T]) plan(c *Change) (*outcome[T], error) {
 	next := &outcome[T]{plan: Plan[T]{Now: r.o.Now()}}
 	p, changed := &next.plan, r.record
@@ -132,15 +132,15 @@ func savedGuests(saved map[string]Guest, c *Change, booting bool) map[string]Gue
 	return guests
 }
 
-// withoutOthers returns the NICs of a VM without the interfaces that other VMs have now; see tapOwners.
+// withoutOthers returns the matches of a VM without the interfaces that other VMs have now; see tapOwners.
 func withoutOthers(matches []NICMatch, vm string, owners map[string]string) []NICMatch {
-	return slices.DeleteFunc(slices.Clone(matches), func(nic NICMatch) bool {
-		owner, known := owners[nic.Element]
+	return slices.DeleteFunc(slices.Clone(matches), func(match NICMatch) bool {
+		owner, known := owners[match.Element]
 		return known && owner != vm
 	})
 }
 
-// keepMatchesAtBoot gives guests the saved NICs for the next boot, and adds the saved guests that have not started again yet.
+// keepMatchesAtBoot gives guests the saved matches for the next boot, and adds the saved guests that have not started again yet.
 func keepMatchesAtBoot(guests, saved map[string]Guest) {
 	for id, g := range guests {
 		g.AtBoot = saved[id].AtBoot

@@ -31,7 +31,7 @@ type outcome[T any] struct {
 	kept   []Measure[T]
 	open   map[string]string // by block: why it is not in force for some VM here
 	unseen []string          // the VMs for which a measure is not in force, with the reason
-	broken string            // why the kernel may not hold the plan any more
+	broken string            // why the kernel may not contain the plan any more
 }
 
 // conclude notes for which VMs the measures are not in force. unhooked has the devices without their chains, and noDevices says why the
@@ -87,7 +87,7 @@ func (r *Enforcer[T]) Status() Status {
 // Plan returns the plan that was last read back from the kernel. The caller must not change it.
 func (r *Enforcer[T]) Plan() *Plan[T] { return &r.outcome.Load().plan }
 
-// Broken returns why the kernel may not hold that plan any more, "" if it does.
+// Broken returns why the kernel may not contain that plan any more, "" if it does.
 func (r *Enforcer[T]) Broken() string { return r.outcome.Load().broken }
 
 // Problem names the VMs for which a measure is not in force, with the reason. It suits feature.Problem.

@@ -62,7 +62,8 @@ const (
 type Set struct {
 	Name string
 	Type string // of the elements: "ipv4_addr", or "ifname . ether_addr"
-	// Elements are what the set holds, each once. They can't be prefixes: declare a set for each length, and look it up in rules with a mask.
+	// Elements are what the set contains, each once. They can't be prefixes: declare a set for each length, and look it up in rules with a
+	// mask.
 	Elements Elements
 	Counter  bool // each element counts the packets that match it
 	// Raw says that rules look up raw payload in the second part of the type, as in "iifname . @th,64,128". The first part must be ifname or

@@ -18,21 +18,21 @@ type Kernel struct {
 	Calls atomic.Int32  // calls of Apply, including those that wait for Mu
 	More  atomic.Uint64 // Counters reports 1 + More dropped packets for each element
 
-	Mu      sync.Mutex // guards the fields below
-	Held    map[enforce.Element]struct{}
-	Index   uint64
-	Fail    error             // what Apply returns
-	Tries   int               // calls of Apply that have returned
-	Freed   []enforce.Element // what was ever removed
-	Drift   nft.Difference    // what Check returns until Heal has succeeded
-	Healing error             // what Heal returns
+	Mu       sync.Mutex // guards the fields below
+	Elements map[enforce.Element]struct{}
+	Index    uint64
+	Fail     error             // what Apply returns
+	Tries    int               // calls of Apply that have returned
+	Freed    []enforce.Element // what was ever removed
+	Drift    nft.Difference    // what Check returns until Heal has succeeded
+	Healing  error             // what Heal returns
 }
 
 // New returns a kernel that blocks prefixes and enforces a log index.
-func New(index uint64, held ...string) *Kernel {
-	k := &Kernel{Held: map[enforce.Element]struct{}{}, Index: index}
-	for _, s := range held {
-		k.Held[enforce.Element{Prefix: netip.MustParsePrefix(s)}] = struct{}{}
+func New(index uint64, prefixes ...string) *Kernel {
+	k := &Kernel{Elements: map[enforce.Element]struct{}{}, Index: index}
+	for _, s := range prefixes {
+		k.Elements[enforce.Element{Prefix: netip.MustParsePrefix(s)}] = struct{}{}
 	}
 	return k
 }
@@ -65,7 +65,7 @@ func (k *Kernel) Apply(_ context.Context, d enforce.Delta) error {
 	}
 	for _, el := range d.Remove {
 		if el.Treatment != "" && el == (enforce.Element{Treatment: el.Treatment}) {
-			for other := range k.Held {
+			for other := range k.Elements {
 				if other != el && other.Treatment == el.Treatment && !slices.Contains(d.Remove, other) {
 					return fmt.Errorf("%v: device or resource busy: %v leads there", el, other)
 				}
@@ -73,11 +73,11 @@ func (k *Kernel) Apply(_ context.Context, d enforce.Delta) error {
 		}
 	}
 	for _, el := range d.Remove {
-		delete(k.Held, el)
+		delete(k.Elements, el)
 		k.Freed = append(k.Freed, el)
 	}
 	for _, el := range d.Add {
-		k.Held[el] = struct{}{}
+		k.Elements[el] = struct{}{}
 	}
 	k.Index = d.Index
 	return nil
@@ -89,7 +89,7 @@ func (k *Kernel) Counters(_ context.Context, els []enforce.Element) (map[enforce
 	defer k.Mu.Unlock()
 	out := map[enforce.Element]enforce.Counter{}
 	for _, el := range els {
-		if _, ok := k.Held[el]; ok {
+		if _, ok := k.Elements[el]; ok {
 			n := 1 + k.More.Load()
 			out[el] = enforce.Counter{Packets: n, Bytes: 100 * n}
 		}
@@ -97,8 +97,8 @@ func (k *Kernel) Counters(_ context.Context, els []enforce.Element) (map[enforce
 	return out, nil
 }
 
-// Holds reports whether the kernel has an element for a prefix.
-func (k *Kernel) Holds(s string) bool {
+// HasPrefix reports whether the kernel has an element for a prefix.
+func (k *Kernel) HasPrefix(s string) bool {
 	return k.Has(enforce.Element{Prefix: netip.MustParsePrefix(s)})
 }
 
@@ -116,10 +116,10 @@ func (k *Kernel) Attempts() int {
 	return k.Tries
 }
 
-// Has reports whether the kernel holds an element.
+// Has reports whether the kernel contains an element.
 func (k *Kernel) Has(el enforce.Element) bool {
 	k.Mu.Lock()
 	defer k.Mu.Unlock()
-	_, ok := k.Held[el]
+	_, ok := k.Elements[el]
 	return ok
 }

@@ -26,19 +26,19 @@ func (t Tables) Open(name string) Table {
 	return t.New(name)
 }
 
-// Table makes this node's kernel hold tables as a feature declares them. Its methods are safe for concurrent use and run one after the
+// Table makes this node's kernel contain tables as a feature declares them. Its methods are safe for concurrent use and run one after the
 // other. Nothing is removed because of an error, or when the agent ends.
 type Table interface {
-	// Apply makes the kernel hold these tables and no others of this name; without any, it removes them. It writes only the difference, in
+	// Apply makes the kernel contain these tables and no others of this name; without any, it removes them. It writes only the difference, in
 	// one transaction, and returns nil only after it has read the tables back. Tables that an earlier start of the agent has left are
 	// compared in the same way.
 	Apply(ctx context.Context, tables ...table.Table) error
 	// Check returns an error if another program changed the tables. The next Apply restores them. Without changes it takes some microseconds.
 	Check(ctx context.Context) error
-	// Supports returns an error if the kernel can't hold these tables, table.ErrUnsupported if the kernel lacks something that they need.
+	// Supports returns an error if the kernel can't contain these tables, table.ErrUnsupported if the kernel lacks something that they need.
 	// Supports changes nothing.
 	Supports(ctx context.Context, tables ...table.Table) error
-	// Elements returns what each set holds now, by the name of the set, also in tables that an earlier start of the agent has left. Sets
+	// Elements returns what each set contains now, by the name of the set, also in tables that an earlier start of the agent has left. Sets
 	// that rules fill are returned empty. Without tables of this name it returns no sets.
 	Elements(ctx context.Context) (map[string]table.Elements, error)
 	// Counters returns what the elements of a set have counted, see table.Set.
@@ -70,14 +70,14 @@ func IsPhysicalNIC(path string) bool {
 // Reconciler keeps nftables tables of this node equal to the replicated state. The agent calls its functions one at a time, starting before
 // the node takes part in the fleet. It retries what fails and reports changes by other programs.
 type Reconciler struct {
-	Tables string // what the tables hold, in one word: the label "tables" of the metrics of drift
+	Tables string // what the tables contain, in one word: the label "tables" of the metrics of drift
 	Title  string // the same for people; it precedes errors in the node's report
 	// Reconcile brings the kernel to a state. It is called after every change of the state, and again after an error, or after Check
 	// returned one.
 	Reconcile func(ctx context.Context, s State) error
 	// Check returns an error if another program changed the tables. It is called 20 times a second, or once a second while Empty returns true.
 	Check func(ctx context.Context) error
-	Empty func() bool               // reports whether the kernel holds no rules that another program could remove
+	Empty func() bool               // reports whether the kernel contains no rules that another program could remove
 	Count func(ctx context.Context) // reads counters, once a second
 	// Receipt is optional. If these tables enforce the block (see fsm.Block.Enforcer), it adds counters and failures to the receipt.
 	// It may be called at any time. Such a block counts as enforced only after Reconcile was called with a state that has it.
@@ -90,6 +90,6 @@ type State struct {
 	Events []*fsm.Event // since the last call of Reconcile, whether it succeeded or not
 	Reset  bool         // events are missing: compare everything
 	Local  enforce.Local
-	// CaughtUp is true once View was as new as the leader's state. Before that, the kernel may hold rules from a later state.
+	// CaughtUp is true once View was as new as the leader's state. Before that, the kernel may contain rules from a later state.
 	CaughtUp bool
 }

@@ -15,7 +15,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// datatype says how nft writes a value, and how the kernel holds it.
+// datatype says how nft writes a value, and how the kernel contains it.
 type datatype struct {
 	nftables.SetDatatype
 	parse func(string) ([]byte, error)

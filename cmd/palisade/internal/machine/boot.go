@@ -14,7 +14,7 @@ type BootCmd struct {
 
 // bootOutput is what boot prints as JSON.
 type bootOutput struct {
-	Held     bool   `json:"held"` // the kernel already had rules of Palisade and was left alone
+	InKernel bool   `json:"held"` // the kernel already had rules of Palisade and was left alone
 	None     bool   `json:"none"` // nothing was ever saved
 	Elements int    `json:"elements"`
 	Index    uint64 `json:"index"`
@@ -35,7 +35,7 @@ func (c *BootCmd) Run(ctx context.Context, g *cli.Globals) error {
 	done, err := agent.Boot(ctx, cfg, log)
 	return cli.Show(g, bootOutput(done), err, func(done *bootOutput) error {
 		switch {
-		case done.Held:
+		case done.InKernel:
 			cli.Printf(g, "the kernel has rules of Palisade already; nothing was changed\n")
 		case done.None:
 			cli.Printf(g, "no ruleset was saved on this node yet; nothing was loaded\n")

@@ -15,8 +15,8 @@ import (
 )
 
 // Nearly all packets concern no block. So each base chain begins with a fast path, the "first look", which accepts a packet if none of its
-// fields is in any set. It reads the sets of class nftset.AnyClass, which hold the union of the keys of all treatments. The driver derives
-// them from the other sets; its callers never see them.
+// fields is in any set. It reads the sets of class nftset.AnyClass, which contain the union of the keys of all treatments. The driver
+// derives them from the other sets; its callers never see them.
 
 // mostLookups limits the lookups of one first look, because the kernel stores at most 4 KiB of a rule. With more prefix lengths in use,
 // all packets of that IP version go through all rules.

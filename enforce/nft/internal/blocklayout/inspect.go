@@ -21,7 +21,7 @@ type Inspection struct {
 	Tables   ruleset.Ruleset            // the wanted tables, without the chains of treatments
 	Want     ruleset.Ruleset            // the wanted tables, with the chains of treatments
 	Sets     map[nftset.ID]*nftset.Live // the sets that tables has
-	Held     map[enforce.Element]struct{}
+	Elements map[enforce.Element]struct{}
 	Jumps    map[nftset.Place]enforce.Treatment
 	Any      AnyCounts
 	Index    uint64
@@ -39,7 +39,7 @@ type setElements struct {
 	Elements []nfnetlink.Element
 }
 
-// presence has the tables that hold an element, and its chain.
+// presence has the tables that contain an element, and its chain.
 type presence struct {
 	families uint8
 	chain    string
@@ -56,7 +56,7 @@ type candidate struct {
 	state      *ruleset.Set
 }
 
-// Inspect compares a ruleset with the layout of blocks. It is pure. An element that only one of the tables has counts as held: our own
+// Inspect compares a ruleset with the layout of blocks. It is pure. An element that only one of the tables has counts as present: our own
 // transactions change all tables, so another program deleted it from the others.
 func Inspect(families ruleset.Families, r ruleset.Ruleset, sizes func(nftset.Base) uint32) Inspection {
 	in := Inspection{
@@ -76,7 +76,7 @@ func Inspect(families ruleset.Families, r ruleset.Ruleset, sizes func(nftset.Bas
 	for _, c := range candidates {
 		largest = max(largest, len(c.state.Elements))
 	}
-	in.Held = make(map[enforce.Element]struct{}, largest)
+	in.Elements = make(map[enforce.Element]struct{}, largest)
 	present := make(map[nftset.Base]map[nfnetlink.Key]presence)
 	for _, b := range nftset.ExactBases() {
 		present[b] = nil
@@ -103,11 +103,11 @@ func Inspect(families ruleset.Families, r ruleset.Ruleset, sizes func(nftset.Bas
 	in.Tables = Declare(families, noBlocks(families), nil, in.Sets)
 	treatments := TreatmentsOf(in.Have)
 	for _, t := range treatments {
-		in.Held[enforce.Element{Treatment: t}] = struct{}{}
+		in.Elements[enforce.Element{Treatment: t}] = struct{}{}
 	}
 	in.Want = in.Tables.With(DeclareTreatments(families, treatments))
 	in.Problems = append(in.Problems, in.Want.Problems(in.Have)...)
-	in.MarkerLost = len(in.Held) > 0 && in.Index == 0
+	in.MarkerLost = len(in.Elements) > 0 && in.Index == 0
 	slices.Sort(in.Problems)
 	return in
 }
@@ -163,7 +163,7 @@ func (in *Inspection) readElements(id nftset.ID, c candidate, present map[nftset
 	var junk []nfnetlink.Element
 	decoder, chained := nftset.NewDecoder(id.Base), id.Base.Chained()
 	for _, e := range c.state.Elements {
-		if known, ok := keys[e.Key]; ok { // from the same set in another table, so the element is in Held already
+		if known, ok := keys[e.Key]; ok { // from the same set in another table, so the element is in Elements already
 			keys[e.Key] = presence{known.families | familyBit(id.Family), e.Chain}
 			continue
 		}
@@ -173,7 +173,7 @@ func (in *Inspection) readElements(id nftset.ID, c candidate, present map[nftset
 			continue
 		}
 		keys[e.Key] = presence{familyBit(id.Family), e.Chain}
-		in.Held[el] = struct{}{}
+		in.Elements[el] = struct{}{}
 		if chained {
 			in.Jumps[nftset.Place{Base: id.Base, Key: e.Key}] = el.Treatment
 		}

@@ -120,8 +120,8 @@ func hookNumbers(f nfnetlink.Family) map[string]uint32 {
 	}
 }
 
-// Find returns the tables that the kernel holds (r) as a declaration, and the first difference from d. Unless withGradual is set, r lacks
-// the elements of gradual sets, and these are taken to be as declared.
+// Find returns the tables that the kernel contains (r) as a declaration, and the first difference from d. Unless withGradual is set, r
+// lacks the elements of gradual sets, and these are taken to be as declared.
 func (d *Declaration) Find(r ruleset.Ruleset, withGradual bool) (found *Declaration, problem string) {
 	// The driver manages the base chains of devices separately.
 	maps.DeleteFunc(r.Of(ruleset.Netdev).Chains, func(name string, _ *ruleset.Chain) bool { return ruleset.DeviceChainName.MatchString(name) })

@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
-// Found is what the kernel holds for lists, without the elements.
+// Found is what the kernel contains for lists, without the elements.
 type Found struct {
 	Tables ruleset.Ruleset   // without the sets of prefixes
 	Used   []Set             // sets that rules look into, in the order of their rules
@@ -135,7 +135,7 @@ func Find(families ruleset.Families, r ruleset.Ruleset) Found {
 	return in
 }
 
-// Marker is the log index of the tables and, if they hold exactly the lists of that index, the hash of their content.
+// Marker is the log index of the tables and, if they contain exactly the lists of that index, the hash of their content.
 type Marker struct {
 	Index uint64
 	Hash  [32]byte // zero: the content is incomplete or has leftovers

@@ -1,4 +1,4 @@
-// Package nftset says in which set, and under which key, the kernel holds an element. It also names and sizes these sets.
+// Package nftset says in which set, and under which key, the kernel contains an element. It also names and sizes these sets.
 package nftset
 
 import (
@@ -216,7 +216,7 @@ type Place struct {
 	Key  nfnetlink.Key
 }
 
-// KeyOf returns the location of an element, or an error if the kernel can't hold it.
+// KeyOf returns the location of an element, or an error if the kernel can't contain it.
 func KeyOf(e enforce.Element) (Base, nfnetlink.Key, error) {
 	var k nfnetlink.Key
 	fields := 0
