@@ -111,7 +111,7 @@ func TestADeclaredGatewayWakesTheRegistrar(t *testing.T) {
 	})
 }
 
-func TestAnEntryThatAnOldLogCanNotHoldIsNotProposedAgain(t *testing.T) {
+func TestAnEntryThatAnOldLogCanNotStoreIsNotProposedAgain(t *testing.T) {
 	state, gateways := fsmtest.New(t), []netip.Addr{netip.MustParseAddr("192.0.2.9")}
 	state.Format = 14 // the last one without assignable gateways
 	state.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Gateways: gateways}})

@@ -84,9 +84,9 @@ func TestResultsAreForgottenOldestFirst(t *testing.T) {
 	}
 }
 
-// TestResultsOfBatchesAreForgottenByWhatTheyHold: the result of one batch can have thousands of items, so there is a limit on the items of
-// all results together.
-func TestResultsOfBatchesAreForgottenByWhatTheyHold(t *testing.T) {
+// TestResultsOfBatchesAreForgottenByWhatTheyContain: the result of one batch can have thousands of items, so there is a limit on the items
+// of all results together.
+func TestResultsOfBatchesAreForgottenByWhatTheyContain(t *testing.T) {
 	s := newStore(limits{results: 100, items: 10, over: 10, events: 10})
 	log := newLog(s)
 	b := log.ok(t, onPrefix("198.51.100.7/32")).Block

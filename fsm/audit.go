@@ -115,7 +115,7 @@ const maxKeptAuditBytes = 256 << 20
 
 // add appends a line. It forgets the oldest lines beyond limit, except for those after the number held, which this node's disk may not have
 // yet.
-func (l *auditLines) add(line archived, head AuditChain, limit int, held uint64) {
+func (l *auditLines) add(line archived, head AuditChain, limit int, keepAfter uint64) {
 	l.head = head
 	l.lines = append(l.lines, line)
 	l.bytes += int(line.n)
@@ -125,7 +125,7 @@ func (l *auditLines) add(line archived, head AuditChain, limit int, held uint64)
 		l.keptBytes -= int(l.lines[len(l.lines)-l.kept].n)
 		l.kept--
 	}
-	for len(l.lines) > l.kept && (l.first() <= held || l.bytes > maxKeptAuditBytes) {
+	for len(l.lines) > l.kept && (l.first() <= keepAfter || l.bytes > maxKeptAuditBytes) {
 		l.bytes -= int(l.lines[0].n)
 		l.lines = l.lines[1:]
 	}
@@ -141,7 +141,7 @@ const keepsNothing = 1<<64 - 1
 
 // KeepAudit keeps the audit lines after a number in memory until the next call, because this node's disk does not have them yet. Lines
 // beyond RetainedAudit are not part of the replicated state. It may be called at any time, from any goroutine.
-func (s *Store) KeepAudit(after uint64) { s.held.Store(after) }
+func (s *Store) KeepAudit(after uint64) { s.keepAfter.Store(after) }
 
 func (b *rebuild) audit() error {
 	var m auditLine

@@ -331,8 +331,8 @@ func TestTheStateKeepsTheNewestOfTheAudit(t *testing.T) {
 	}
 }
 
-// TestLinesAreHeldUntilTheyAreWritten: the audit grows faster than the disk can write. The replicated state must not depend on that.
-func TestLinesAreHeldUntilTheyAreWritten(t *testing.T) {
+// TestLinesAreKeptUntilTheyAreWritten: the audit grows faster than the disk can write. The replicated state must not depend on that.
+func TestLinesAreKeptUntilTheyAreWritten(t *testing.T) {
 	l := limits{results: 1, items: 4, over: 1, events: 1, audits: 3}
 	slow, quick := newStore(l), newStore(l)
 	slow.KeepAudit(0)
@@ -343,11 +343,11 @@ func TestLinesAreHeldUntilTheyAreWritten(t *testing.T) {
 		}
 	}
 	put(10)
-	held := func(after uint64) (int, bool) {
+	keptAfter := func(after uint64) (int, bool) {
 		lines, complete := slow.View().AuditSince(after)
 		return len(slices.Collect(lines)), complete
 	}
-	if lines, complete := held(0); lines != 10 || !complete {
+	if lines, complete := keptAfter(0); lines != 10 || !complete {
 		t.Errorf("%d lines are held, complete %v; want all 10", lines, complete)
 	}
 	if a, b := snapshot(t, slow.View()), snapshot(t, quick.View()); !bytes.Equal(a, b) {
@@ -355,10 +355,10 @@ func TestLinesAreHeldUntilTheyAreWritten(t *testing.T) {
 	}
 	slow.KeepAudit(8)
 	put(1)
-	if lines, complete := held(8); lines != 3 || !complete {
+	if lines, complete := keptAfter(8); lines != 3 || !complete {
 		t.Errorf("%d lines after 8, complete %v; want 3", lines, complete)
 	}
-	if lines, complete := held(7); lines != 3 || complete {
+	if lines, complete := keptAfter(7); lines != 3 || complete {
 		t.Errorf("%d lines after 7, complete %v; 8 was written and may be gone", lines, complete)
 	}
 	if slow.View().Hash() != quick.View().Hash() {

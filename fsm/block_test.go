@@ -177,9 +177,9 @@ func TestApplyingTo(t *testing.T) {
 	log := newLog(s)
 	log.ok(t, running("v1", "n1", 1, "203.0.113.5", "2001:db8::5"))
 	vm := log.ok(t, DeclareVM{ID: "v1", Addresses: []netip.Prefix{prefix("198.51.100.0/26")}}).VM
-	held := []string{"203.0.113.5/32", "203.0.113.0/24", "203.0.0.0/16", "2001:db8::/32", "2001:db8::5/128",
+	blocked := []string{"203.0.113.5/32", "203.0.113.0/24", "203.0.0.0/16", "2001:db8::/32", "2001:db8::5/128",
 		"198.51.100.0/24", "198.51.100.0/26", "198.51.100.9/32", "198.51.100.32/28"}
-	for _, p := range held {
+	for _, p := range blocked {
 		log.ok(t, onPrefix(p))
 	}
 	for _, p := range []string{"203.0.113.4/32", "198.51.100.64/32", "198.51.99.0/24", "2001:db8::4/128"} {

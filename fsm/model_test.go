@@ -240,15 +240,15 @@ func (m *model) op(op Op) Result {
 		protection := Protected{Prefix: op.Prefix, VM: id, Note: op.Note, Actor: m.actor, Revision: m.index}
 		for _, b := range m.blocks {
 			field := "prefix"
-			held := inside(b.Target.Prefix, op.Prefix)
+			covered := inside(b.Target.Prefix, op.Prefix)
 			if id != "" {
 				vm := m.vms[id]
-				field, held = "vm", b.Target.VM == id
+				field, covered = "vm", b.Target.VM == id
 				for _, p := range vm.AllAddresses() {
-					held = held || inside(b.Target.Prefix, p)
+					covered = covered || inside(b.Target.Prefix, p)
 				}
 			}
-			if held && !b.State.Over() {
+			if covered && !b.State.Over() {
 				return no(CodeConflict, field)
 			}
 		}

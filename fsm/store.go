@@ -16,9 +16,9 @@ type Entry struct {
 // Store holds the state. One goroutine writes (ApplyBatch, Restore); any number read Views. Readers, snapshots and the writer never block
 // each other.
 type Store struct {
-	current atomic.Value // a *View. With atomic.Pointer, each importing package would compile a wrapper for every method of View
-	halted  atomic.Pointer[UnsupportedError]
-	held    atomic.Uint64 // see KeepAudit
+	current   atomic.Value // a *View. With atomic.Pointer, each importing package would compile a wrapper for every method of View
+	halted    atomic.Pointer[UnsupportedError]
+	keepAfter atomic.Uint64 // see KeepAudit
 	writer
 }
 
@@ -35,7 +35,7 @@ func NewStore() *Store { return newStore(defaultLimits()) }
 
 func newStore(l limits) *Store {
 	s := &Store{writer: writer{limits: l}}
-	s.held.Store(keepsNothing)
+	s.keepAfter.Store(keepsNothing)
 	s.current.Store(newView(newState(), 0))
 	return s
 }
@@ -53,7 +53,7 @@ func (s *Store) ApplyBatch(entries []Entry) ([]Result, error) {
 		return nil, err
 	}
 	old := s.View()
-	a := applier{state: old.state, writer: s.writer, held: s.held.Load()}
+	a := applier{state: old.state, writer: s.writer, keepAfter: s.keepAfter.Load()}
 	results := make([]Result, 0, len(entries))
 	var halt error
 	for _, e := range entries {

@@ -23,7 +23,7 @@ func TestABlockReachesTheKernelAndALiftLeavesIt(t *testing.T) {
 	blk := b.block("198.51.100.7/32")
 	b.waitEnforced(b.index)
 	if !b.kernel.HasPrefix("198.51.100.7/32") {
-		t.Fatal("reported in force, and the kernel does not hold it")
+		t.Fatal("reported in force, and the kernel does not contain it")
 	}
 	r, err := b.enforcer.receipt(t.Context(), blk)
 	if err != nil || !r.Enforced || r.Index != b.index || r.Packets != 1 {
@@ -51,7 +51,7 @@ func TestANodeAloneKnowsWhatItDrops(t *testing.T) {
 		return err == nil && r.Enforced && !r.At.IsZero()
 	})
 	if !b.kernel.HasPrefix("198.51.100.7/32") {
-		t.Error("reported in force, and the kernel does not hold it")
+		t.Error("reported in force, and the kernel does not contain it")
 	}
 	lifted := b.apply(fsm.LiftBlock{ID: blk.ID}).Block
 	if r, err := b.enforcer.receipt(t.Context(), lifted); err != nil || r.Enforced {
@@ -346,9 +346,9 @@ func TestAllAreToldTheSame(t *testing.T) {
 	}
 }
 
-// TestWhatIsKeptBackHoldsUpNothing: the chain of a treatment must stay as long as an element refers to it. That must not delay other
+// TestWhatIsKeptBackDelaysNothing: the chain of a treatment must stay as long as an element refers to it. That must not delay other
 // changes.
-func TestWhatIsKeptBackHoldsUpNothing(t *testing.T) {
+func TestWhatIsKeptBackDelaysNothing(t *testing.T) {
 	b := newBench(t, 0)
 	mac := fsm.MAC{2, 0, 0, 0, 0, 1}
 	b.apply(fsm.ObserveVM{ID: "vm1", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{{MAC: mac, Tap: "tap1"}}})

@@ -31,16 +31,16 @@ type largeBody struct {
 	all   *largeBodies
 	actor string
 	read  int
-	held  chan struct{} // the semaphore, once this request has a place in it
+	taken chan struct{} // the semaphore, once this request has a place in it
 }
 
 func (b *largeBody) Read(p []byte) (int, error) {
-	if b.held == nil && b.read > MaxBodyBytes {
+	if b.taken == nil && b.read > MaxBodyBytes {
 		stored, _ := b.all.byActor.LoadOrStore(b.actor, make(chan struct{}, largeBodiesAtOnce))
 		places, _ := stored.(chan struct{})
 		select {
 		case places <- struct{}{}:
-			b.held = places
+			b.taken = places
 		case <-b.ctx.Done():
 			return 0, b.ctx.Err()
 		}
@@ -51,7 +51,7 @@ func (b *largeBody) Read(p []byte) (int, error) {
 }
 
 func (b *largeBody) release() {
-	if b.held != nil {
-		<-b.held
+	if b.taken != nil {
+		<-b.taken
 	}
 }

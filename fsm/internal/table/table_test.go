@@ -43,8 +43,8 @@ func (f *frozenTable) check(t *testing.T) {
 			t.Fatalf("under %q: %d objects, want %d; if the numbers are equal, the objects are wrong", front, len(got), len(under))
 		}
 		v, ok := Get(&f.table, []byte(front))
-		if want, held := f.want[front]; ok != held || v != want {
-			t.Fatalf("get %q: %d, %t, want %d, %t", front, v, ok, want, held)
+		if want, present := f.want[front]; ok != present || v != want {
+			t.Fatalf("get %q: %d, %t, want %d, %t", front, v, ok, want, present)
 		}
 	}
 }

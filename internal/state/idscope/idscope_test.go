@@ -21,14 +21,14 @@ func TestScopesOfProxmox(t *testing.T) {
 		}
 		return OfProxmox(dir)
 	}
-	for claim, holds := range map[string]bool{
+	for claim, valid := range map[string]bool{
 		"a cluster keeps its scope when it grows": scope("a", "n1", "n2") == scope("a", "n1", "n2", "n3"),
 		"clusters with the same names differ":     scope("a", "n1", "n2") != scope("b", "n1", "n2"),
 		"standalone nodes from one image differ":  scope("a", "n1") != scope("a", "n2"),
 		"standalone nodes with one name differ":   scope("a", "pve") != scope("b", "pve"),
 		"an unmounted file system has no scope":   scope("a") == "",
 	} {
-		if !holds {
+		if !valid {
 			t.Error("not true:", claim)
 		}
 	}

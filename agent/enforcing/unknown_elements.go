@@ -155,7 +155,7 @@ func (e *Enforcer) spare(ctx context.Context, p *pending, known unknownElements)
 	}
 	slices.SortFunc(d.Add, enforce.Element.Compare)
 	d.Add = slices.Compact(d.Add)
-	left := slices.DeleteFunc(slices.Clone(d.Add), e.compiler.Needs) // the parts that only the kernel knows
+	left := slices.DeleteFunc(slices.Clone(d.Add), e.compiler.Contains) // the parts that only the kernel knows
 	e.mu.Unlock()
 	if len(d.Remove) == 0 {
 		return nil

@@ -64,9 +64,9 @@ func TestARecoveredFleetUnblocksNothing(t *testing.T) {
 	}
 }
 
-// TestAProtectedPrefixFromBeforeTheStartFreesWhatIsHeldOver: a prefix that was already protected when the agent started is unblocked as
+// TestAProtectedPrefixFromBeforeTheStartFreesUnknownElements: a prefix that was already protected when the agent started is unblocked as
 // soon as the node has caught up.
-func TestAProtectedPrefixFromBeforeTheStartFreesWhatIsHeldOver(t *testing.T) {
+func TestAProtectedPrefixFromBeforeTheStartFreesUnknownElements(t *testing.T) {
 	b := newBench(t, 900, "203.0.113.0/24")
 	b.formed()
 	b.index = 1_000_000
@@ -122,9 +122,9 @@ func TestAKernelOfAnotherFleetKeepsWhatIsUnknown(t *testing.T) {
 	}
 }
 
-// TestAKernelOfThisEpochIsNotHeldOver: if the kernel's rules are from the present epoch, a restarted agent removes blocks that were lifted
-// meanwhile.
-func TestAKernelOfThisEpochIsNotHeldOver(t *testing.T) {
+// TestAKernelOfThisEpochKeepsNoUnknownElements: if the kernel's rules are from the present epoch, a restarted agent removes blocks that
+// were lifted meanwhile.
+func TestAKernelOfThisEpochKeepsNoUnknownElements(t *testing.T) {
 	b := newBench(t, 1_000_002, "203.0.113.5/32")
 	b.formed()
 	b.index = 1_000_000
@@ -143,9 +143,9 @@ func TestAKernelOfThisEpochIsNotHeldOver(t *testing.T) {
 	}
 }
 
-// TestAProtectedPrefixFreesWhatIsHeldOver: a prefix that is protected after a recovery is unblocked at once. The addresses around it stay
+// TestAProtectedPrefixFreesUnknownElements: a prefix that is protected after a recovery is unblocked at once. The addresses around it stay
 // blocked until the epoch is settled, or longer if the state blocks them, too.
-func TestAProtectedPrefixFreesWhatIsHeldOver(t *testing.T) {
+func TestAProtectedPrefixFreesUnknownElements(t *testing.T) {
 	b := newBench(t, 900, "203.0.113.0/24", "203.0.113.0/25")
 	b.formed()
 	b.index = 1_000_000
