@@ -54,7 +54,7 @@ type Target struct {
 	// AllVMs is every VM, now and later, unless it has an Exemption. feature/allvms enforces such a block. It is a rule of the hoster, so
 	// it is not part of a VM's Restriction.
 	AllVMs bool `pb:"5,since=7" audit:"all_vms"`
-	// ToVM and ToAccount are the traffic to a VM, and to the VMs of an account. They are only for blocks with peers; see filter.go.
+	// ToVM and ToAccount are the traffic to a VM, and to the VMs of an account. They are only for filters; see filter.go.
 	ToVM      string `pb:"6,since=18" audit:"to_vm"`
 	ToAccount string `pb:"7,intern,since=18" audit:"to_account"`
 }

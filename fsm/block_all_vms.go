@@ -47,7 +47,7 @@ func portsAdvice() string {
 	return fmt.Sprintf("name at most %d ports of TCP or UDP, and leave ICMPv6 open", maxPortsOfAllVMs)
 }
 
-// RestrictingAllVMs returns the active and pending blocks on all VMs, except those with peers, which restrict no customer.
+// RestrictingAllVMs returns the active and pending blocks on all VMs, except filters, which restrict no customer.
 func (s *state) RestrictingAllVMs() []*Block {
 	return slices.DeleteFunc(slices.Collect(s.OpenOn(Target{AllVMs: true})), (*Block).IsFilter)
 }

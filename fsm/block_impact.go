@@ -61,7 +61,7 @@ func (v *View) Impact(t Target) (Impact, *Error) {
 	return i, nil
 }
 
-// impactOnReceivers returns the VMs that a block with peers would protect. Only other blocks on the same traffic overlap with it.
+// impactOnReceivers returns the VMs that a filter would protect. Only other blocks on the same traffic overlap with it.
 func (v *View) impactOnReceivers(t Target) (Impact, *Error) {
 	if t.ToVM != "" {
 		vm, refused := v.ResolveVM("target.to_vm", t.ToVM)

@@ -20,7 +20,7 @@ type Terms struct {
 	// NewOnly is set if a block on a list, or one with From, lets packets pass that may be replies. On a list, its Direction is Out, which
 	// is then AddBlock's default.
 	NewOnly bool `pb:"140,since=17" audit:"new_only"`
-	// From narrows the block to packets from these peers, and ExceptFrom to those from all others. At most one is set. Direction is then In.
+	// From narrows the block to packets from these senders, and ExceptFrom to those from all others. At most one is set. Direction is then In.
 	From       *Senders `pb:"150,since=18" audit:"from"`
 	ExceptFrom *Senders `pb:"151,since=18" audit:"except_from"`
 }

@@ -10,15 +10,15 @@ import (
 	"github.com/palisade/palisade/fsm/internal/table"
 )
 
-// A block with peers names where packets come from, and applies only on their way into a NIC. It protects a customer, and does not
+// A filter is a block that names senders, and applies only to packets on their way into a NIC. It protects a customer, and does not
 // restrict them. So it has its own target, ToVM or ToAccount, and no code that looks up the blocks on a VM or an account finds it.
 
-// Limits of blocks with peers. Every node holds all of them.
+// Limits of filters. Every node has all of them.
 const (
 	MaxSenderPrefixes  = 32 // in one block
 	maxFiltersOfTarget = 16
 	maxFilters         = 1000 // in the fleet, without those on archived VMs
-	// MaxListedSenders limits the prefixes in all lists that blocks name as their peers. Each list counts once.
+	// MaxListedSenders limits the prefixes in all lists that filters name as their senders. Each list counts once.
 	MaxListedSenders = 250_000
 )
 
@@ -38,7 +38,7 @@ func (p *Senders) equal(o *Senders) bool {
 // Senders returns From or ExceptFrom, or nil for an ordinary block.
 func (t *Terms) Senders() *Senders { return cmp.Or(t.From, t.ExceptFrom) }
 
-// SenderList returns the name of the list that has the block's peers, or "".
+// SenderList returns the name of the list that has the filter's senders, or "".
 func (t *Terms) SenderList() string {
 	if p := t.Senders(); p != nil {
 		return p.List
@@ -59,7 +59,7 @@ func (t Target) Receiver() Target {
 
 func incomingKey() []byte { return []byte{'i'} }
 
-// Filters iterates over all active and pending blocks with peers.
+// Filters iterates over all active and pending filters.
 func (s *state) Filters() iter.Seq[*Block] {
 	return func(yield func(*Block) bool) {
 		for _, key := range [][]byte{targetKey(Target{AllVMs: true}), incomingKey()} {
@@ -72,7 +72,7 @@ func (s *state) Filters() iter.Seq[*Block] {
 	}
 }
 
-// FiltersOf returns the active and pending blocks with peers for a VM, for its account and for all VMs. See also SparedFrom.
+// FiltersOf returns the active and pending filters for a VM, for its account and for all VMs. See also SparedFrom.
 func (s *state) FiltersOf(vm *VM) (blocks []*Block) {
 	for _, t := range []Target{{ToVM: vm.ID}, {ToAccount: vm.Owner}, {AllVMs: true}} {
 		blocks = slices.AppendSeq(blocks, s.OpenOn(t))
@@ -80,7 +80,7 @@ func (s *state) FiltersOf(vm *VM) (blocks []*Block) {
 	return slices.DeleteFunc(blocks, func(b *Block) bool { return !b.IsFilter() })
 }
 
-// SparedFrom reports whether a block with peers leaves a VM out. Only one on all VMs does: it spares protected and exempt VMs.
+// SparedFrom reports whether a filter leaves a VM out. Only one on all VMs does: it spares protected and exempt VMs.
 func (s *state) SparedFrom(b *Block, vm *VM) bool {
 	if !b.Target.AllVMs {
 		return false
@@ -89,12 +89,12 @@ func (s *state) SparedFrom(b *Block, vm *VM) bool {
 	return protected || slices.ContainsFunc(s.ExemptionsOf(vm), func(e *Exemption) bool { return e.AppliesTo(b) })
 }
 
-// OwnProtectedPrefixes returns ProtectedPrefixes without the built-in ones. They pass all blocks with peers.
+// OwnProtectedPrefixes returns ProtectedPrefixes without the built-in ones. They pass all filters.
 func (v *View) OwnProtectedPrefixes() []ProtectedPrefix {
 	return v.ProtectedPrefixes()[len(BuiltinProtected()):]
 }
 
-// BlocksUsingList returns the active and pending blocks that are on a list, followed by those that name it as their peers.
+// BlocksUsingList returns the active and pending blocks that are on a list, followed by the filters that name it as their senders.
 func (s *state) BlocksUsingList(name string) []*Block {
 	blocks := slices.Collect(s.OpenOn(Target{List: name}))
 	for b := range s.Filters() {
@@ -119,7 +119,7 @@ func (s *state) Receivers(t Target) iter.Seq[*VM] {
 	}
 }
 
-// checkFilterTerms refuses peers that don't go with the target or the other terms of a block, and a target that needs peers.
+// checkFilterTerms refuses senders that don't go with the target or the other terms of a block, and a target that needs senders.
 func checkFilterTerms(b *Block) *Error {
 	invalid := func(field, detail string) *Error { return &Error{CodeInvalid, field, detail} }
 	field := b.sendersField()
@@ -139,19 +139,19 @@ func checkFilterTerms(b *Block) *Error {
 	case b.Target.AllVMs && b.SenderList() == "":
 		return invalid(field, "needs a list for all VMs; to keep an address away from all VMs, block that address")
 	case b.Kind != Drop && b.Kind != Ports:
-		return invalid("kind", "a block with peers is of kind drop or ports")
+		return invalid("kind", "a filter is of kind drop or ports")
 	case b.ExceptFrom != nil && b.Kind != Ports:
 		return invalid(field, "needs ports, or it would cut the VM off from everybody else")
 	case b.Direction != In:
-		return invalid("direction", "a block with peers applies only to packets to a VM: give in, or no direction")
+		return invalid("direction", "a filter applies only to packets to a VM: give in, or no direction")
 	case b.NewOnly && b.Kind != Drop:
 		return invalid("new_only", "does not go with ports")
 	case b.PublicOnly:
-		return invalid("public_only", "does not go with peers")
+		return invalid("public_only", "does not apply to a filter")
 	case b.Reason == ReasonUnpaid:
-		return invalid("reason", "a block with peers suspends nobody; give another reason than unpaid")
+		return invalid("reason", "a filter suspends nobody; give another reason than unpaid")
 	case b.MailCustomer != "":
-		return invalid("mail_customer", "customers are never mailed about a block with peers")
+		return invalid("mail_customer", "customers are never mailed about a filter")
 	}
 	return nil
 }
@@ -171,7 +171,7 @@ func (p *Senders) sorted() *Senders {
 	return &Senders{Prefixes: sortedSet(p.Prefixes, comparePrefix), List: p.List}
 }
 
-// checkSenders refuses a block whose peers are not valid, or for which the fleet has no room.
+// checkSenders refuses a filter whose senders are not valid, or for which the fleet has no room.
 func (a *applier) checkSenders(b *Block) *Error {
 	if !b.IsFilter() {
 		return nil
@@ -218,12 +218,12 @@ func (s *state) roomForFilter(t Target) *Error {
 	case onTarget >= maxFiltersOfTarget:
 		return &Error{CodeConflict, "target", fmt.Sprintf("%s has %d blocks already; lift one, or name a list", t, onTarget)}
 	case all >= maxFilters:
-		return &Error{CodeConflict, "target", fmt.Sprintf("the fleet has %d blocks with peers already; lift one", all)}
+		return &Error{CodeConflict, "target", fmt.Sprintf("the fleet has %d filters already; lift one", all)}
 	}
 	return nil
 }
 
-// roomForListedSenders refuses a list with this content as peers, if it does not fit beside the other lists that blocks name.
+// roomForListedSenders refuses a list with this content as senders, if it does not fit beside the other lists that filters name.
 func (s *state) roomForListedSenders(field, name string, set PrefixSet) *Error {
 	total, counted := set.n, map[string]bool{name: true}
 	for b := range s.Filters() {
@@ -236,11 +236,11 @@ func (s *state) roomForListedSenders(field, name string, set PrefixSet) *Error {
 		return nil
 	}
 	return &Error{CodeConflict, field, fmt.Sprintf(
-		"with list %s, the lists that blocks name as their peers would have %d prefixes; at most %d are allowed",
+		"with list %s, the lists that filters name as their senders would have %d prefixes; at most %d are allowed",
 		quote(name), total, MaxListedSenders)}
 }
 
-// checkListedSenders refuses new content that is too large for the blocks that name its list as their peers. They keep the old content.
+// checkListedSenders refuses new content that is too large for the filters that name its list as their senders. They keep the old content.
 func (s *state) checkListedSenders(name string, set PrefixSet) *Error {
 	if !slices.ContainsFunc(s.BlocksUsingList(name), (*Block).IsFilter) {
 		return nil
@@ -248,7 +248,7 @@ func (s *state) checkListedSenders(name string, set PrefixSet) *Error {
 	return s.roomForListedSenders("prefixes", name, set)
 }
 
-// appliesToFilter is AppliesTo for a block with peers. No exemption from a reason, from ports or from rate limits opens such a block.
+// appliesToFilter is AppliesTo for a filter. No exemption from a reason, from ports or from rate limits opens such a block.
 func (e *Exemption) appliesToFilter(b *Block) bool {
 	c := &e.From
 	switch {

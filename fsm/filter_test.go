@@ -10,7 +10,7 @@ import (
 	"time"
 )
 
-func peers(prefixes ...string) *Senders {
+func sendersAt(prefixes ...string) *Senders {
 	p := &Senders{}
 	for _, text := range prefixes {
 		p.Prefixes = append(p.Prefixes, prefix(text))
@@ -19,10 +19,10 @@ func peers(prefixes ...string) *Senders {
 }
 
 func keepOut(t Target) AddBlock {
-	return AddBlock{Target: t, Terms: Terms{From: peers("203.0.113.7/32")}}
+	return AddBlock{Target: t, Terms: Terms{From: sendersAt("203.0.113.7/32")}}
 }
 
-// keptOut lists each VM with each active block with peers that applies to it.
+// keptOut lists each VM with each active filter that applies to it.
 func (d *desk) keptOut() string {
 	var pairs []string
 	for vm := range d.View().VMs("") {
@@ -36,7 +36,7 @@ func (d *desk) keptOut() string {
 }
 
 func TestRefusalsOfFilters(t *testing.T) {
-	web, all, office, feed := Target{ToVM: "web"}, Target{AllVMs: true}, peers("198.51.100.0/24"), &Senders{List: "feed"}
+	web, all, office, feed := Target{ToVM: "web"}, Target{AllVMs: true}, sendersAt("198.51.100.0/24"), &Senders{List: "feed"}
 	ssh, many := []PortRange{{Protocol: 6, First: 22, Last: 22}}, &Senders{}
 	for i := range MaxSenderPrefixes + 1 {
 		many.Prefixes = append(many.Prefixes, prefix(fmt.Sprintf("203.0.113.%d/32", i)))
@@ -53,7 +53,7 @@ func TestRefusalsOfFilters(t *testing.T) {
 		"from": {
 			keepOut(Target{VM: "web"}), keepOut(Target{List: "feed"}), keepOut(all), {Target: web, Terms: Terms{From: &Senders{}}},
 			{Target: web, Terms: Terms{From: many}}, {Target: web, Terms: Terms{From: &Senders{List: "unknown"}}},
-			{Target: web, Terms: Terms{From: peers("169.254.169.254/32")}}, {Target: web, Terms: Terms{From: office, ExceptFrom: office}},
+			{Target: web, Terms: Terms{From: sendersAt("169.254.169.254/32")}}, {Target: web, Terms: Terms{From: office, ExceptFrom: office}},
 			{Target: web, Terms: Terms{From: &Senders{List: "feed", Prefixes: office.Prefixes}}},
 		},
 		"except_from": {
@@ -169,5 +169,5 @@ func TestLimitsOfFilters(t *testing.T) {
 	for i := range maxFilters - maxFiltersOfTarget - 1 {
 		d.must(keepOut(Target{ToAccount: strconv.Itoa(i)}))
 	}
-	refused("1000 blocks with peers", keepOut(Target{ToVM: "shop"}))
+	refused("1000 filters", keepOut(Target{ToVM: "shop"}))
 }

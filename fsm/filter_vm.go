@@ -39,7 +39,7 @@ func (a *applier) moveFilters(blocks []*Block, to string) {
 	}
 }
 
-// filterReassigned reports whether the VM of a block with peers has gone to another customer since the block was lifted.
+// filterReassigned reports whether the VM of a filter has gone to another customer since the block was lifted.
 func (a *applier) filterReassigned(lifted *Block) bool {
 	if lifted.Target.ToVM == "" {
 		return false

@@ -9,8 +9,8 @@ import (
 	"github.com/palisade/palisade/deploy/fleet"
 )
 
-// TestSlowBlocksForOneCustomer types the usual commands for blocks with peers, and has a server outside connect to two customers.
-func TestSlowBlocksForOneCustomer(t *testing.T) {
+// TestSlowFilters types the usual commands for filters, and has a server outside connect to two customers.
+func TestSlowFilters(t *testing.T) {
 	t.Parallel()
 	l := newLab(t, fleet.Options{Nodes: 1, GuestsPerNode: 2})
 	run := func(command, want string) {
@@ -70,6 +70,6 @@ func TestSlowBlocksForOneCustomer(t *testing.T) {
 	run("unblock b4 --wait", "lifted")
 	reaches(everything)
 	if tables := l.inside(t, "node-1", "nft", "list", "tables"); strings.Contains(tables, "palisade_peers") {
-		t.Errorf("a fleet without blocks with peers has their tables:\n%s", tables)
+		t.Errorf("a fleet without filters has tables for them:\n%s", tables)
 	}
 }

@@ -44,7 +44,7 @@ func (p *play) observe(id string) map[string]bool {
 	}
 	got["mail"] = len(view.ExemptionsOf(vm)) > 0
 	if isFilter := len(view.FiltersOf(vm)) > 0; isFilter != got["mail"] {
-		p.fault("%s has its exemption: %t, but its block with peers: %t", id, got["mail"], isFilter)
+		p.fault("%s has its exemption: %t, but its filter: %t", id, got["mail"], isFilter)
 	}
 	_, got["quota"] = view.Object(fsm.ObjectQuota, objects.OfVM+id)
 	if home, found := view.Object("home", id); found && len(vm.NICs) > 0 {

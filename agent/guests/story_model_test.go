@@ -44,7 +44,7 @@ const (
 )
 
 // machineFacts are what staff can put on a machine. "spent" is the block of a used quota, and "mail" an exemption together
-// with a block with peers.
+// with a filter.
 var machineFacts = []string{"abuse", "case", "mail", "quota", "spent", "home"}
 
 // truth is what has really happened, and what follows from it by the rules in docs/reference/lifecycle.md. It never looks at the product.

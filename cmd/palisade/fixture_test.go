@@ -89,7 +89,7 @@ func TestBootLoadsTheRestrictionsOfEveryRelease(t *testing.T) {
 				rules := ns.Run("nft", "list", "table", "bridge", "palisade_peers")
 				if !strings.Contains(rules, "ip saddr 198.18.20.7") || !strings.Contains(rules, restricted) ||
 					!strings.Contains(rules, "198.18.22.0") {
-					t.Errorf("the blocks with peers are missing:\n%s", rules)
+					t.Errorf("the filters are missing:\n%s", rules)
 				}
 			}
 		})

@@ -15,7 +15,7 @@ import (
 	"github.com/palisade/palisade/internal/state/vmdevice"
 )
 
-// peerBlocks says which senders are kept away from one VM.
+// peerBlocks says which senders are kept away from one VM. Its name and that of peerBlock are those of their OpenAPI schemas.
 type peerBlocks struct {
 	Blocks []peerBlock `json:"blocks" nullable:"false"`
 }
@@ -32,7 +32,7 @@ type peerBlock struct {
 	NotInForce string      `json:"not_in_force,omitempty" hide:"quotes" doc:"Why the packets pass although the block applies"`
 }
 
-// detail returns nil if no open block with peers is on the VM, on its account or on all VMs.
+// detail returns nil if no open filter is on the VM, on its account or on all VMs.
 func detail(ctx context.Context, f api.Fleet, vm *fsm.VM) *peerBlocks {
 	view := f.View()
 	blocks := view.FiltersOf(vm)

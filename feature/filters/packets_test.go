@@ -166,7 +166,7 @@ func TestSendersAreKeptFromOneCustomer(t *testing.T) {
 	}
 }
 
-func TestAPortIsOpenOnlyToItsPeersAndToProtectedSenders(t *testing.T) {
+func TestAPortIsOpenOnlyToNamedAndProtectedSenders(t *testing.T) {
 	b := newBed(t)
 	b.fleet.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format, Addresses: []netip.Addr{b.Host.V4, b.Host.V6}}})
 	b.block(fsm.Target{ToVM: "bridged"},

@@ -16,11 +16,11 @@ import (
 	"github.com/palisade/palisade/internal/state/vmdevice"
 )
 
-// terms are those of a block with peers.
+// terms are those of a filter.
 type terms struct {
 	Prefixes []netip.Prefix  `json:"prefixes,omitempty"`
 	List     string          `json:"list,omitempty"`
-	Except   bool            `json:"except,omitempty"` // the peers pass, and all others are dropped
+	Except   bool            `json:"except,omitempty"` // the senders pass, and all others are dropped
 	Ports    []fsm.PortRange `json:"ports,omitempty"`
 	NewOnly  bool            `json:"new_only,omitempty"`
 	// OfOneVM is set for the target to_vm, so that the block's counters are those of the measure's VM.
@@ -42,7 +42,7 @@ type enforcer struct {
 func newEnforcer() *enforcer {
 	e := &enforcer{}
 	e.Enforcer = restrict.New(restrict.Definition[terms]{
-		Names:  restrict.Names{Table: "peers", Label: "peers", Title: "blocks with peers"},
+		Names:  restrict.Names{Table: "peers", Label: "peers", Title: "filters"},
 		Decide: decide, Share: e.packed.share, Render: (&renderer{}).render, Precedes: true,
 		Enforces: func(b *fsm.Block) bool { return b.Enforcer() == fsm.EnforcerFilters },
 	})
@@ -87,7 +87,7 @@ func exemptFrom(s *restrict.State, b *fsm.Block) (ids []string) {
 	return ids
 }
 
-// problem names the VMs of this node that have a block with peers, and whose packets the rules miss.
+// problem names the VMs of this node that have a filter, and whose packets the rules miss.
 func (e *enforcer) problem(now time.Time) string {
 	p := e.Plan()
 	for _, m := range p.Measures {

@@ -95,17 +95,17 @@ func calls(m *measure) []string {
 // addBlock adds two chains: one that tests the sender, and one for the packets that the block is about.
 func (l *layout) addBlock(m *measure) {
 	hit := m.Block + "_hit"
-	peers, loading := fewSenders(m.Terms.Prefixes), []string(nil)
+	named, loading := fewSenders(m.Terms.Prefixes), []string(nil)
 	if list := l.lists[m.Terms.List]; list != nil {
-		peers, loading = list.senders, []string{"meta protocol != @" + list.loaded + " return"}
+		named, loading = list.senders, []string{"meta protocol != @" + list.loaded + " return"}
 		for _, set := range list.sets {
 			l.rules.Needs[set.Name] = append(l.rules.Needs[set.Name], m.Block)
 		}
 	}
-	if m.Terms.Except { // fails open while the list is being loaded, or its peers would be dropped too
-		l.addChain(m.Block, loading, peers.rules("return", "goto "+hit), []string{"goto " + hit})
+	if m.Terms.Except { // fails open while the list is being loaded, or its senders would be dropped too
+		l.addChain(m.Block, loading, named.rules("return", "goto "+hit), []string{"goto " + hit})
 	} else {
-		l.addChain(m.Block, peers.rules("goto "+hit, "return"))
+		l.addChain(m.Block, named.rules("goto "+hit, "return"))
 	}
 	l.Sets = append(l.Sets, restrict.DropCounters(m.Block))
 	drop := append(passing(&m.Terms), restrict.Drop(m.Block))

@@ -49,7 +49,7 @@ func (l *packedLists) share(s *restrict.State, measures []measure, before restri
 	return shared
 }
 
-// protectedPrefixes returns the senders that no block with peers drops.
+// protectedPrefixes returns the senders that no filter drops.
 func protectedPrefixes(view *fsm.View) fsm.PrefixSet {
 	var all fsm.PrefixSetBuilder
 	for _, g := range view.OwnProtectedPrefixes() {

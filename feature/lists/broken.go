@@ -24,7 +24,7 @@ func broken(v *fsm.View, name string, set fsm.PrefixSet, text *parser) (found ob
 	}
 	_, old, _ := v.List(name)
 	if blocks := v.BlocksUsingList(name); len(blocks) > 0 {
-		b := blocks[0] // it has peers only if all have
+		b := blocks[0] // it is a filter only if all are
 		if reason := loss(v, b, set, text); reason != "" {
 			found = append(found, conflict(reason))
 		}

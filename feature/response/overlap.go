@@ -35,13 +35,13 @@ func (p *Policy) covered() []string {
 	return slices.DeleteFunc(shared.IncidentKinds(), func(kind string) bool { return shared.MustBeNamed(kind) || kind == incident.Spread })
 }
 
-// peers are policies for the same VM, the same account, or all VMs, sorted by name.
-type peers []NamedPolicy
+// siblings are policies for the same VM, the same account, or all VMs, sorted by name.
+type siblings []NamedPolicy
 
 func (p *Policy) scope() fsm.Target { return fsm.Target{VM: p.VM, Account: p.Account} }
 
-func byScope(all []NamedPolicy) map[fsm.Target]peers {
-	groups := map[fsm.Target]peers{}
+func byScope(all []NamedPolicy) map[fsm.Target]siblings {
+	groups := map[fsm.Target]siblings{}
 	for _, p := range all {
 		groups[p.scope()] = append(groups[p.scope()], p)
 	}
@@ -55,9 +55,9 @@ func withPolicy(all []NamedPolicy, p *NamedPolicy) []NamedPolicy {
 	return all
 }
 
-// hiding returns the peers that respond to kinds of p in its place. It reports p as hidden if it has lost a kind only because of its name,
-// or has no kind left. It is no mistake if a policy for all kinds leaves some to those that name them.
-func (g peers) hiding(p *NamedPolicy) (by []PolicyOverlap, hidden bool) {
+// hiding returns the siblings that respond to kinds of p in its place. It reports p as hidden if it has lost a kind only because of its
+// name, or has no kind left. It is no mistake if a policy for all kinds leaves some to those that name them.
+func (g siblings) hiding(p *NamedPolicy) (by []PolicyOverlap, hidden bool) {
 	left := 0
 	for _, kind := range p.covered() {
 		winner := highest(g, p.VM, p.Account, kind)
@@ -75,13 +75,13 @@ func (g peers) hiding(p *NamedPolicy) (by []PolicyOverlap, hidden bool) {
 	return by, hidden || left == 0
 }
 
-// ranksLike reports whether only the names decide between two peers.
-func (p *Policy) ranksLike(peer *Policy) bool { return (len(p.On) == 0) == (len(peer.On) == 0) }
+// ranksLike reports whether only the names decide between two siblings.
+func (p *Policy) ranksLike(sibling *Policy) bool { return (len(p.On) == 0) == (len(sibling.On) == 0) }
 
 // conflicts returns the policies that would hide p, or that p would hide. A policy can still be edited if it hides no more than it did.
 func conflicts(all []NamedPolicy, p *NamedPolicy) (found []PolicyConflict) {
 	before := byScope(all)[p.scope()]
-	old, after := find(before, p.Name), peers(withPolicy(before, p))
+	old, after := find(before, p.Name), siblings(withPolicy(before, p))
 	for i := range after {
 		other := &after[i]
 		both := intersection(p.covered(), other.covered())
@@ -104,8 +104,8 @@ func conflicts(all []NamedPolicy, p *NamedPolicy) (found []PolicyConflict) {
 	return found
 }
 
-// namesAllKinds reports whether the peers leave nothing to a policy for all kinds.
-func (g peers) namesAllKinds() bool {
+// namesAllKinds reports whether the siblings leave nothing to a policy for all kinds.
+func (g siblings) namesAllKinds() bool {
 	return !slices.ContainsFunc(new(Policy).covered(), func(kind string) bool {
 		return !slices.ContainsFunc(g, func(p NamedPolicy) bool { return slices.Contains(p.On, kind) })
 	})
@@ -135,7 +135,7 @@ func afterReplacing(all []NamedPolicy, replaced []PolicyConflict) (out []NamedPo
 }
 
 // whyIneffective returns why a policy does not apply where its author expects it to, or "".
-func whyIneffective(view *fsm.View, g peers, p *NamedPolicy) string {
+func whyIneffective(view *fsm.View, g siblings, p *NamedPolicy) string {
 	if p.Account != "" && !isAccount(view, p.Account) {
 		return fmt.Sprintf("it applies to nobody, because no account has the id %q", p.Account)
 	}
@@ -154,8 +154,8 @@ func overlapsText(overlaps []PolicyOverlap) string {
 	return strings.Join(texts, ", and ")
 }
 
-// annotate sets the fields of a policy that are not stored. g are its peers, including itself.
-func (p *NamedPolicy) annotate(view *fsm.View, g peers) {
+// annotate sets the fields of a policy that are not stored. g are its siblings, including itself.
+func (p *NamedPolicy) annotate(view *fsm.View, g siblings) {
 	p.HiddenBy, p.Hidden = g.hiding(p)
 	p.Warning = whyIneffective(view, g, p)
 	if later := p.newKinds(); p.Warning == "" && len(later) > 0 {

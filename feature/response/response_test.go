@@ -129,7 +129,7 @@ func (f *fleet) blocks(vm string) string {
 	}
 }
 
-// dropped describes the open blocks with peers: the VM, and the senders that are kept away from it.
+// dropped describes the open filters: the VM, and the senders that are kept away from it.
 func (f *fleet) dropped() string {
 	synctest.Wait()
 	var out []string

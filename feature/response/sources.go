@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// dropSources takes a step of kind sources. Its block has peers, so the sources still reach other VMs: one can be a proxy or a CDN with
+// dropSources takes a step of kind sources. Its block is a filter, so the sources still reach other VMs: one can be a proxy or a CDN with
 // the visitors of all VMs behind it. If no block is possible, the response gets the reason, and goes on with its next step.
 func (w *worker) dropSources(ctx context.Context, id string, step int, sources []netip.Prefix, a *Response) error {
 	if len(sources) == 0 {

@@ -74,7 +74,7 @@ func (b *belongings) permissions(vm *fsm.VM) (names []string) {
 		names = append(names, "exemptions")
 	}
 	if len(b.view.MovableFilters(vm.ID)) > 0 {
-		names = append(names, "blocks with peers")
+		names = append(names, "filters")
 	}
 	return names
 }

@@ -43,7 +43,7 @@ func reusedIDs(view *fsm.View, now time.Time) (out []Successor) {
 			s.Settings = append(s.Settings, "declared addresses")
 		}
 		if slices.ContainsFunc(view.MovableFilters(vm.ID), func(b *fsm.Block) bool { return isUpTo(b, p.LastBlock) }) {
-			s.Settings = append(s.Settings, "blocks with peers")
+			s.Settings = append(s.Settings, "filters")
 		}
 		for _, ref := range p.Settings {
 			if isSetting(ref.Kind) && !slices.Contains(s.Settings, ref.Kind) {

@@ -69,7 +69,7 @@ func TestTheQuestionAboutAReusedIDNamesFilters(t *testing.T) {
 		b.keepVisitorFrom(old.ID)
 		b.Apply(fsm.ObserveVM{ID: old.ID, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, Reuse: &fsm.Reuse{Revision: old.Revision}})
 		asked := reusedIDs(b.View(), time.Now().Add(answerTime))
-		if len(asked) != 1 || !slices.Contains(asked[0].Settings, "blocks with peers") {
+		if len(asked) != 1 || !slices.Contains(asked[0].Settings, "filters") {
 			b.t.Errorf("the questions are %+v", asked)
 		}
 	})

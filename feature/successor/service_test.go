@@ -51,7 +51,7 @@ func TestAServiceThatPassesToAPreparedVM(t *testing.T) {
 		"an exemption and an ended order": {[]func(*bed){grant, otherService(syncstate.Ended)}, "exemptions"},
 		"an exemption of a paying VM":     {[]func(*bed){grant, otherService(syncstate.Active)}, ""},
 		"a block of a paying VM":          {[]func(*bed){abuse, otherService(syncstate.Active)}, "is not blocked"},
-		"a block with peers":              {[]func(*bed){keepOut}, "blocks with peers"},
+		"a filter":                        {[]func(*bed){keepOut}, "filters"},
 		"thresholds":                      {[]func(*bed){thresholds}, "ceilings"},
 		"a case":                          {[]func(*bed){openCase}, "abuse cases"},
 		"relaxed anti-spoofing":           {[]func(*bed){antiSpoofing(fsm.SourceOff)}, "anti-spoofing"},

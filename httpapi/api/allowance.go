@@ -23,7 +23,7 @@ const (
 	// or objectsPerVM if that is more.
 	objectsPercentForBilling, objectsPerVM = 95, 2
 
-	// The fleet has room for 1,000 blocks with peers. Operators leave a part of it to each other, and to admins and policies.
+	// The fleet has room for 1,000 filters. Operators leave a part of it to each other, and to admins and policies.
 	filtersOfOperator, filtersForOperators = 600, 800
 
 	// Operators can declare VMs and addresses while the fleet has fewer than these.
@@ -53,9 +53,9 @@ type allowance struct {
 	latest func() *fsm.View // has what concurrent requests have added since
 	added  map[usageKey]fsm.Usage
 	// repeated is what an earlier attempt of this request has added. The views have it already.
-	repeated   map[usageKey]fsm.Usage
-	onTarget   map[fsm.Target]int // the caller's open blocks, with those of the request
-	peerBlocks int                // that the request adds, less those of an earlier attempt
+	repeated map[usageKey]fsm.Usage
+	onTarget map[fsm.Target]int // the caller's open blocks, with those of the request
+	filters  int                // that the request adds, less those of an earlier attempt
 }
 
 type usageKey struct{ sort, actor string }
@@ -90,7 +90,7 @@ func (p *MistakeCheck) Repeats(earlier fsm.Result) {
 			a.repeated[key] = a.repeated[key].Add(fsm.Usage{Count: 1, Bytes: b.NoteBytes()})
 			a.onTarget[b.Target] = a.blocksOn(b.Target) - 1
 			if b.IsFilter() {
-				a.peerBlocks--
+				a.filters--
 			}
 		}
 	}
@@ -195,7 +195,7 @@ func (a *allowance) addBlock(t fsm.Target, actor string, noteBytes int, isFilter
 }
 
 func (a *allowance) addFilter() *wire.Problem {
-	own, all := a.peerBlocks, a.peerBlocks
+	own, all := a.filters, a.filters
 	for b := range a.view.Filters() {
 		if vm, known := a.view.VM(b.Target.ToVM); known && vm.Archived() {
 			continue
@@ -206,12 +206,12 @@ func (a *allowance) addFilter() *wire.Problem {
 	}
 	switch {
 	case own >= filtersOfOperator:
-		return Refuse(wire.CodeConflict, "%s has %d blocks with peers, which is the limit; lift some first",
+		return Refuse(wire.CodeConflict, "%s has %d filters, which is the limit; lift some first",
 			a.caller.Actor, filtersOfOperator)
 	case all >= filtersForOperators:
-		return Refuse(wire.CodeConflict, "the fleet has %d blocks with peers; only an admin can add more", filtersForOperators)
+		return Refuse(wire.CodeConflict, "the fleet has %d filters; only an admin can add more", filtersForOperators)
 	}
-	a.peerBlocks++
+	a.filters++
 	return nil
 }
 

@@ -15,7 +15,7 @@ type BlockFilter struct {
 	Prefix string
 	// Account and List select blocks on the account or list itself.
 	Account, List string
-	// ToVM and ToAccount select blocks with peers.
+	// ToVM and ToAccount select filters.
 	ToVM, ToAccount string
 	Reason          string
 	Actor           string

@@ -12,7 +12,7 @@ const Kinds = "drop, reject, limit, ports, redirect, gate"
 type BlockRequest struct {
 	Target     Target `json:"target" doc:"Exactly one of vm, prefix, account, list, all_vms, to_vm and to_account"`
 	Kind       string `json:"kind,omitempty" enum:"drop,reject,limit,ports,redirect,gate" doc:"drop if empty"`
-	Direction  string `json:"direction,omitempty" enum:"both,in,out" doc:"Seen from the target; both if empty, out with new_only on a list, and in with peers"`
+	Direction  string `json:"direction,omitempty" enum:"both,in,out" doc:"Seen from the target; both if empty, out with new_only on a list, and in for a filter"`
 	Rate       *Rate  `json:"rate,omitempty" doc:"For kind limit: the rate that passes in each direction. For kind gate: packets of new connections; if it is empty, the rate follows the VM's load, from 100 per second"`
 	Ports      []Port `json:"ports,omitempty" nullable:"false" minItems:"1" maxItems:"16" doc:"For kind ports: the ports that are closed. Short forms are \"tcp/25\", \"udp/1000-2000\" and \"icmp\""`
 	RedirectTo string `json:"redirect_to,omitempty" maxLength:"64" doc:"For kind redirect: the HTTP server that answers visitors; empty: the node itself" example:"192.0.2.1:80"`
@@ -31,8 +31,8 @@ type BlockRequest struct {
 
 	NewOnly bool `json:"new_only,omitempty" doc:"For a list, or with from: these addresses can't connect to your VMs, but your VMs can still connect to them. For a list, the direction must be out or empty"`
 
-	From       *Peers `json:"from,omitempty" doc:"For the kinds drop and ports on to_vm, to_account or all_vms: only packets from these peers are dropped"`
-	ExceptFrom *Peers `json:"except_from,omitempty" doc:"For the kind ports on to_vm or to_account: the ports are closed for all but these peers"`
+	From       *Peers `json:"from,omitempty" doc:"For the kinds drop and ports on to_vm, to_account or all_vms: only packets from these senders are dropped"`
+	ExceptFrom *Peers `json:"except_from,omitempty" doc:"For the kind ports on to_vm or to_account: the ports are closed for all but these senders"`
 
 	WhileHeld bool `json:"while_held,omitempty" doc:"For a prefix that one customer has: the block ends when it goes to another customer. If it is missing, that holds for a customer's address, unless the reason is legal or only billing tells who has the address"`
 	// KeepOnAddress sends while_held as false, so that the block also applies to later holders of the address.
@@ -52,8 +52,8 @@ type Terms struct {
 	RedirectTo string `json:"redirect_to,omitempty" doc:"For kind redirect: the HTTP server that answers visitors; absent: the node itself"`
 	PublicOnly bool   `json:"public_only,omitempty" doc:"Of kinds ports and limit: private traffic is spared"`
 	NewOnly    bool   `json:"new_only,omitempty" doc:"Of a block on a list, or with from: only new connections from these addresses are stopped"`
-	From       *Peers `json:"from,omitempty" doc:"Only packets from these peers are dropped, on their way to a VM"`
-	ExceptFrom *Peers `json:"except_from,omitempty" doc:"Of kind ports: the ports are closed for all but these peers"`
+	From       *Peers `json:"from,omitempty" doc:"Only packets from these senders are dropped, on their way to a VM"`
+	ExceptFrom *Peers `json:"except_from,omitempty" doc:"Of kind ports: the ports are closed for all but these senders"`
 }
 
 // SetTerms asks for a block with the terms of an existing one. A request does not embed Terms, because its fields are optional and have

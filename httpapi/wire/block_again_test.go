@@ -19,7 +19,7 @@ func TestBlockAgainReadsAllFields(t *testing.T) {
 		"starts_at", // the new block starts at once
 		"upstream",  // blocks in lists lack it
 
-		"from", "except_from", // the dialog for peers gets the whole block
+		"from", "except_from", // the dialog for filters gets the whole block
 	}
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[BlockRequest]()) {
 		name, _, _ := strings.Cut(f.Tag.Get("json"), ",")

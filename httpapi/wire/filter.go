@@ -5,7 +5,7 @@ import (
 	"strings"
 )
 
-// Peers are the senders that a block names: exactly one field is set.
+// Peers are the senders that a filter names: exactly one field is set.
 type Peers struct {
 	Prefixes []string `json:"prefixes,omitempty" nullable:"false" maxItems:"32" doc:"IPv4 and IPv6 addresses or CIDRs"`
 	List     string   `json:"list,omitempty" maxLength:"255" doc:"Every prefix of the list with this name, now and later"`
@@ -23,7 +23,7 @@ func (p *Peers) String() string {
 	return strings.Join(p.Prefixes, ", ")
 }
 
-// HasPeers reports whether the block names where packets come from.
+// HasPeers reports whether the block is a filter: it names where packets come from.
 func (t Terms) HasPeers() bool { return t.From != nil || t.ExceptFrom != nil }
 
 // IsIncoming reports whether the target is the traffic to a VM or an account.
@@ -37,7 +37,7 @@ func (t Target) Receiver() Target {
 	return t
 }
 
-// Incoming returns the traffic to a VM or an account, as the target of a block with peers. It returns other targets as they are.
+// Incoming returns the traffic to a VM or an account, as the target of a filter. It returns other targets as they are.
 func (t Target) Incoming() Target {
 	if t.VM != "" || t.Account != "" {
 		return Target{ToVM: t.VM, ToAccount: t.Account}

@@ -91,8 +91,8 @@ type Effect struct {
 	Rate       *Rate  `json:"rate,omitempty" doc:"Of kinds limit and gate"`
 	PublicOnly bool   `json:"public_only,omitempty" doc:"Of kinds ports and limit: private traffic is spared"`
 	NewOnly    bool   `json:"new_only,omitempty" doc:"Of kind drop: only new connections are stopped"`
-	From       *Peers `json:"from,omitempty" doc:"Only packets from these peers are stopped"`
-	ExceptFrom *Peers `json:"except_from,omitempty" doc:"Packets from these peers pass"`
+	From       *Peers `json:"from,omitempty" doc:"Only packets from these senders are stopped"`
+	ExceptFrom *Peers `json:"except_from,omitempty" doc:"Packets from these senders pass"`
 	// Family and Addresses are both empty if the block applies to all of the VM's traffic.
 	Family        string   `json:"family,omitempty" enum:"ipv4,ipv6" doc:"The block applies to all addresses that the VM has in this family, and to no others"`
 	Addresses     []string `json:"addresses,omitempty" nullable:"false" doc:"The block applies only to these addresses of the VM; at most three are listed"`

@@ -17,7 +17,7 @@ type Target struct {
 	Account string `json:"account,omitempty" maxLength:"255" doc:"Every VM with this owner, now and later"`
 	List    string `json:"list,omitempty" maxLength:"255" doc:"Every prefix of the list with this name, now and later"`
 	AllVMs  bool   `json:"all_vms,omitempty" doc:"Every VM, now and later, unless it has an exception. Only for the kinds ports and limit, or with a list in from; needs the role admin"`
-	// ToVM and ToAccount are only for blocks with peers.
+	// ToVM and ToAccount are only for filters.
 	ToVM      string `json:"to_vm,omitempty" maxLength:"255" doc:"The traffic to this VM, for a block with from or except_from; on input also a name that only one VM has"`
 	ToAccount string `json:"to_account,omitempty" maxLength:"255" doc:"The traffic to every VM with this owner, for a block with from or except_from"`
 }

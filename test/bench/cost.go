@@ -27,11 +27,11 @@ func (b *bench) costOfAMillion(ctx context.Context) error {
 	return b.costAfter(ctx, (*costs).addBlocks, (*costs).addAMillion, row("a million prefixes, anti-spoofing", "<= 1.40"))
 }
 
-// costOfPeers measures the packets of VMs that have no blocks with peers, while ever more are added for others.
-func (b *bench) costOfPeers(ctx context.Context) error {
+// costOfFilters measures the packets of VMs that have no filters, while ever more are added for others.
+func (b *bench) costOfFilters(ctx context.Context) error {
 	return b.costAfter(ctx, row("nothing blocked", "<= 1.15"),
-		(*costs).keepListFromTwoVMs, row("2 blocks with peers for other VMs", ""),
-		(*costs).keepSendersFromMostVMs, row("962 blocks with peers for other VMs", "as with 2"),
+		(*costs).keepListFromTwoVMs, row("2 filters for other VMs", ""),
+		(*costs).keepSendersFromMostVMs, row("962 filters for other VMs", "as with 2"),
 		(*costs).keepListFromAllVMs, row("the same, and a list for all VMs", ""))
 }
 

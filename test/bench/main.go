@@ -144,7 +144,7 @@ func (b *bench) parts() []part {
 		{"record", false, b.record}, {"sense", false, b.sense}, {"move", false, b.move}, {"apps", false, b.apps}, {"pairs", false, b.pairs},
 		{"routes", false, b.routes}, {"scale-pairs", false, b.scalePairs}, {"cost-pairs", false, b.costPairs},
 		{"cost", false, b.cost}, {"products", false, b.costOfProducts}, {"million", false, b.costOfAMillion}, {"distance", false, b.distance},
-		{"peers", false, b.costOfPeers},
+		{"filters", false, b.costOfFilters},
 		{"taps", false, b.taps}, {"flush", false, b.flush}, {"idle-pairs", false, b.idlePairs}, {"gate", false, b.gate},
 		{"hoster", false, b.hoster}, {"hoster-tenfold", false, b.hosterTenfold}, {"wave", false, b.wave}, {"sweep", false, b.sweep},
 		{"idle", true, b.idle}, {"latency", true, b.latency}, {"steps", true, b.steps}, {"throughput", true, b.throughput},

@@ -29,8 +29,8 @@ type block struct {
 	kind      fsm.Kind
 	direction fsm.Direction
 	newOnly   bool
-	peers     *peerBlock // if it is set, nothing else is
-	notHere   bool       // only the other node has the block in its kernel
+	filter    *filterKind // if it is set, nothing else is
+	notHere   bool        // only the other node has the block in its kernel
 }
 
 func (h block) String() string {
@@ -51,8 +51,8 @@ const dependsOnKernel = "newer kernels look into PPPoE, and behind more tags"
 func (h block) open(c cell) string {
 	k := c.kind
 	switch {
-	case h.peers != nil:
-		return h.peers.open(c)
+	case h.filter != nil:
+		return h.filter.open(c)
 	case h.by == byNothing:
 		return "nothing is blocked"
 	case h.direction == fsm.In && c.out, h.direction == fsm.Out && !c.out:

@@ -16,14 +16,14 @@ import (
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
-// peerBlock is one way to keep senders away from the blocked guests. Its peers are the hosts outside, and the VMs on the same node.
-type peerBlock struct {
+// filterKind is one way to keep senders away from the blocked guests. Its senders are the hosts outside, and the VMs on the same node.
+type filterKind struct {
 	list, newOnly bool
 	except        bool // it closes TCP 22 and UDP 53 for all others
 }
 
 // open returns why the packets of a cell may pass the block, or "" if it must stop them.
-func (h peerBlock) open(c cell) string {
+func (h filterKind) open(c cell) string {
 	why := h.openWithoutTags(c)
 	if why != "" && c.kind.twice && !c.out { // a kernel that can't read behind two tags drops the frame
 		return dependsOnKernel
@@ -31,7 +31,7 @@ func (h peerBlock) open(c cell) string {
 	return why
 }
 
-func (h peerBlock) openWithoutTags(c cell) string {
+func (h filterKind) openWithoutTags(c cell) string {
 	k, isNamedSender := c.kind, c.role == outside || c.role == near
 	toPort := strings.HasPrefix(k.name, "TCP to 22 ") || strings.HasPrefix(k.name, "UDP from 53 to 53,") ||
 		strings.HasPrefix(k.name, "UDP from 123 to 53,")
@@ -50,7 +50,7 @@ func (h peerBlock) openWithoutTags(c cell) string {
 	return ""
 }
 
-func (h peerBlock) add(f *fleet, topologies []*topology) []*fsm.Block {
+func (h filterKind) add(f *fleet, topologies []*topology) []*fsm.Block {
 	var ops []fsm.Op
 	for i, p := range topologies {
 		named := &fsm.Senders{}
@@ -58,7 +58,7 @@ func (h peerBlock) add(f *fleet, topologies []*topology) []*fsm.Block {
 			named.Prefixes = append(named.Prefixes, whole(e.v4), whole(e.v6))
 		}
 		if h.list {
-			name := fmt.Sprint("peers", i)
+			name := fmt.Sprint("senders", i)
 			f.list(name, named.Prefixes)
 			named = &fsm.Senders{List: name}
 		}
@@ -97,10 +97,10 @@ func TestFilters(t *testing.T) {
 		list = slices.DeleteFunc(list, func(c cell) bool { // no restriction works in the userspace datapath
 			return c.topology.program || c.out && !strings.HasPrefix(c.kind.name, "TCP to 22 ")
 		})
-		for _, h := range []peerBlock{{}, {list: true, newOnly: true}, {except: true}} {
+		for _, h := range []filterKind{{}, {list: true, newOnly: true}, {except: true}} {
 			blocks := h.add(f, b.topologies)
 			featuretest.Sync(t, r, restrict.Change{View: f.store.View(), Reset: true, CaughtUp: true, Local: local})
-			expected := block{peers: &h}
+			expected := block{filter: &h}
 			tell(t, fmt.Sprintf("%v, %+v", e, h), expected, b.walk(expected, list))
 			f.lift(blocks)
 		}

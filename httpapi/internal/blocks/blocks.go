@@ -19,8 +19,8 @@ type ListBlocksInput struct {
 	api.ReadInput
 	api.PageInput
 	TargetInput
-	ToVM      string `query:"to_vm" maxLength:"255" doc:"Blocks with peers on the traffic to this VM, by id or unique name"`
-	ToAccount string `query:"to_account" maxLength:"255" doc:"Blocks with peers on the traffic to this account"`
+	ToVM      string `query:"to_vm" maxLength:"255" doc:"Filters on the traffic to this VM, by id or unique name"`
+	ToAccount string `query:"to_account" maxLength:"255" doc:"Filters on the traffic to this account"`
 	AllVMs    bool   `query:"all_vms" doc:"true: blocks on all VMs"`
 
 	Reason string `query:"reason" maxLength:"64"`
