@@ -2,14 +2,13 @@ package api
 
 import (
 	"strconv"
-	"strings"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
-// ParseBlockTarget is ParseTarget, but also accepts the targets of blocks with peers.
+// ParseBlockTarget is ParseTarget, but also accepts the targets of filters.
 func ParseBlockTarget(location string, t wire.Target) (fsm.Target, *wire.Problem) {
 	if !t.IsIncoming() {
 		return ParseTarget(location, t)
@@ -22,12 +21,12 @@ func ParseBlockTarget(location string, t wire.Target) (fsm.Target, *wire.Problem
 }
 
 // parseSenders converts the field from or except_from of a request, which may be nil.
-func parseSenders(field string, peers *wire.Peers) (*fsm.Senders, *wire.Problem) {
-	if peers == nil {
+func parseSenders(field string, senders *wire.Peers) (*fsm.Senders, *wire.Problem) {
+	if senders == nil {
 		return nil, nil
 	}
-	out := &fsm.Senders{List: text.Trim(peers.List)}
-	for i, given := range peers.Prefixes {
+	out := &fsm.Senders{List: text.Trim(senders.List)}
+	for i, given := range senders.Prefixes {
 		p, refused := ParsePrefix(field, text.Trim(given))
 		if refused == nil {
 			refused = fsm.CheckPrefix(field, p)
@@ -40,26 +39,12 @@ func parseSenders(field string, peers *wire.Peers) (*fsm.Senders, *wire.Problem)
 	return out, nil
 }
 
-func wireSenders(peers *fsm.Senders) *wire.Peers {
+func wireSenders(senders *fsm.Senders) *wire.Peers {
 	switch {
-	case peers == nil:
+	case senders == nil:
 		return nil
-	case peers.List != "":
-		return &wire.Peers{List: peers.List}
+	case senders.List != "":
+		return &wire.Peers{List: senders.List}
 	}
-	return &wire.Peers{Prefixes: Each(peers.Prefixes, PrefixText)}
-}
-
-// filterText says in English what a block with peers does, for example "tcp/22 closed except for 192.0.2.0/24".
-func filterText(e *wire.Effect) string {
-	ports := strings.Join(Each(e.Ports, wire.Port.String), ", ")
-	switch {
-	case e.ExceptFrom != nil:
-		return ports + " closed except for " + e.ExceptFrom.String()
-	case ports != "":
-		return ports + " closed for " + e.From.String()
-	case e.NewOnly:
-		return "no new connections from " + e.From.String()
-	}
-	return "no packets from " + e.From.String()
+	return &wire.Peers{Prefixes: Each(senders.Prefixes, PrefixText)}
 }

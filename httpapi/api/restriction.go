@@ -40,12 +40,10 @@ func EffectOf(b *fsm.Block) (wire.Effect, string) {
 
 // wireEffect describes what a block does to a VM that has these addresses.
 func wireEffect(e *fsm.Effect, all []netip.Prefix) wire.Effect {
-	b := e.Block
-	out := wire.Effect{Kind: string(b.Kind), Direction: string(b.Direction), Ports: Each(b.Ports, wirePort), PublicOnly: b.PublicOnly}
-	out.Shape, out.Protects = wire.Shape(b.Shape()), b.Protects()
-	out.NewOnly, out.From, out.ExceptFrom = b.NewOnly, wireSenders(b.From), wireSenders(b.ExceptFrom)
-	if b.Kind == fsm.Limit || b.Kind == fsm.Gate && b.Rate.Packets > 0 {
-		out.Rate = &wire.Rate{BitsPerSecond: b.Rate.Bits, PacketsPerSecond: b.Rate.Packets}
+	t := WireTerms(e.Block.Terms)
+	out := wire.Effect{
+		Shape: wire.Shape(e.Block.Shape()), Protects: e.Block.Protects(), Kind: t.Kind, Direction: t.Direction, Ports: t.Ports, Rate: t.Rate,
+		PublicOnly: t.PublicOnly, NewOnly: t.NewOnly, From: t.From, ExceptFrom: t.ExceptFrom,
 	}
 	if e.Addresses == nil {
 		return out
@@ -62,32 +60,7 @@ func wireEffect(e *fsm.Effect, all []netip.Prefix) wire.Effect {
 
 // effectText says in English what an effect of the block is, for example "mail out closed".
 func effectText(b *fsm.Block, e *wire.Effect) string {
-	if b.IsFilter() {
-		return filterText(e)
-	}
-	var text string
-	switch b.Kind {
-	case fsm.Limit:
-		text = rateText(b.Rate)
-		if b.PublicOnly {
-			text += " of public traffic"
-		}
-	case fsm.Gate:
-		text = "new connections limited"
-	case fsm.Ports:
-		text = portsText(b.Ports) + way(b.Direction) + " closed"
-		if b.PublicOnly {
-			text += " for public traffic"
-		}
-	default:
-		text = map[fsm.Direction]string{fsm.In: "incoming closed", fsm.Out: "outgoing closed"}[b.Direction]
-		if text == "" {
-			text = "closed"
-		}
-		if b.NewOnly {
-			text = "new outgoing connections closed"
-		}
-	}
+	text := termsText(&b.Terms)
 	switch {
 	case e.Family != "":
 		return map[string]string{ipv4: "IPv4", ipv6: "IPv6"}[e.Family] + " " + text
@@ -101,11 +74,33 @@ func effectText(b *fsm.Block, e *wire.Effect) string {
 	return strings.Join(list, ", ") + " " + text
 }
 
-func way(d fsm.Direction) string {
-	if d == fsm.Both {
-		return ""
+func termsText(t *fsm.Terms) (text string) {
+	senders := wireSenders(t.Senders())
+	switch t.Shape() {
+	case fsm.ShapeDrop, fsm.ShapeReject, fsm.ShapeRedirect:
+		text = map[fsm.Direction]string{fsm.In: "incoming ", fsm.Out: "outgoing "}[t.Direction] + "closed"
+	case fsm.ShapeNewOnly:
+		text = "new outgoing connections closed"
+	case fsm.ShapePorts:
+		text = closedPortsText(t)
+	case fsm.ShapePublicPorts:
+		text = closedPortsText(t) + " for public traffic"
+	case fsm.ShapeLimit:
+		text = rateText(t.Rate)
+	case fsm.ShapePublicLimit:
+		text = rateText(t.Rate) + " of public traffic"
+	case fsm.ShapeGate:
+		text = "new connections limited"
+	case fsm.ShapeKeepOut:
+		text = "no packets from " + senders.String()
+	case fsm.ShapeKeepOutNew:
+		text = "no new connections from " + senders.String()
+	case fsm.ShapeKeepOutPorts:
+		text = portList(t.Ports) + " closed for " + senders.String()
+	case fsm.ShapeAllowOnly:
+		text = portList(t.Ports) + " closed except for " + senders.String()
 	}
-	return " " + string(d)
+	return text
 }
 
 // rateText writes a rate as people say it: 10 Mbit/s, 500 packets/s.
@@ -124,14 +119,22 @@ func rateText(r fsm.Rate) string {
 	return strconv.FormatUint(n, 10) + " " + prefix + unit
 }
 
-// portsText lists ports. If all of them are for sending mail, it returns "mail".
-func portsText(ports []fsm.PortRange) string {
-	mail := func(p fsm.PortRange) bool {
-		return p.Protocol == 6 && p.First == p.Last && (p.First == 25 || p.First == 465 || p.First == 587)
+// closedPortsText names the closed ports and their direction. If all of them are for sending mail, it calls them "mail".
+func closedPortsText(t *fsm.Terms) string {
+	notMail := func(p fsm.PortRange) bool {
+		return p.Protocol != 6 || p.First != p.Last || !slices.Contains([]uint16{25, 465, 587}, p.First)
 	}
-	if !slices.ContainsFunc(ports, func(p fsm.PortRange) bool { return !mail(p) }) {
-		return "mail"
+	text := "mail"
+	if slices.ContainsFunc(t.Ports, notMail) {
+		text = portList(t.Ports)
 	}
+	if t.Direction != fsm.Both {
+		text += " " + string(t.Direction)
+	}
+	return text + " closed"
+}
+
+func portList(ports []fsm.PortRange) string {
 	return strings.Join(Each(ports, func(p fsm.PortRange) string { return wirePort(p).String() }), ", ")
 }
 
