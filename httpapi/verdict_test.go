@@ -23,7 +23,7 @@ func TestOneAnswerSaysWhetherItIsCutOff(t *testing.T) {
 	}
 	want("at first", "online", "online", "online", "online")
 	later := block(t, s, `{"target":{"account":"acct-1"},"starts_at":"2099-01-01T00:00:00Z"}`)
-	want("a block for later", "planned, online; will be blocked by "+later, "planned", "planned", "online")
+	want("a block for later", "planned, online; "+later+" will apply from ", "planned", "planned", "online")
 	lift(later)
 
 	mail := block(t, s, `{"target":{"vm":"web"},"kind":"ports","direction":"out","ports":[{"protocol":"tcp","from":25}],"reason":"abuse"}`)

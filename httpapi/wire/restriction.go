@@ -50,27 +50,30 @@ func (r *Restriction) Text() string {
 	if r.Details != nil {
 		return r.detailedText()
 	}
-	by := func(blocks []BlockedBy) string {
-		var ids []string
+	ids := func(blocks []BlockedBy) string {
+		var all []string
 		for _, b := range blocks {
-			ids = append(ids, b.Block)
+			all = append(all, b.Block)
 		}
-		if len(ids) == 0 {
-			return ""
-		}
-		return " by " + strings.Join(ids, ", ")
+		return strings.Join(all, ", ")
+	}
+	by := ""
+	if len(r.By) > 0 {
+		by = " by " + ids(r.By)
 	}
 	state := "not blocked"
 	switch {
 	case r.Level == "full":
-		state = "cut off" + by(r.By)
+		state = "cut off" + by
+	case r.Level == "partial" && r.OnlyProtects:
+		state = "protected" + by + ": " + strings.Join(r.What, ", ")
 	case r.Level == "partial":
-		state = strings.TrimSuffix("restricted"+by(r.By)+": "+strings.Join(r.What, ", "), ": ")
+		state = strings.TrimSuffix("restricted"+by+": "+strings.Join(r.What, ", "), ": ")
 	case r.Verdict == VerdictOnline || r.Verdict == VerdictPlanned:
 		state = "online"
 	}
-	if len(r.Planned) > 0 {
-		state += "; will be blocked" + by(r.Planned) + " from " + r.Starts.Local().Format("2006-01-02 15:04:05Z07:00")
+	if len(r.Planned) > 0 { // they may restrict or protect
+		state += "; " + ids(r.Planned) + " will apply from " + r.Starts.Local().Format("2006-01-02 15:04:05Z07:00")
 	}
 	if r.Verdict == VerdictNotEnforced {
 		return "would be " + state

@@ -68,8 +68,10 @@ func Surprises(view *fsm.View, vm VM) []*fsm.Block {
 // Effect says what a block does, as in "cut off by block b5 on account 7 (unpaid)".
 func Effect(b *fsm.Block) string {
 	how := "restricted"
-	if b.CutsOff() {
+	if b.CutsOff() && b.ActsOn(fsm.Both) {
 		how = "cut off"
+	} else if b.Protects() {
+		how = "protected"
 	}
 	if b.State == fsm.BlockPending {
 		how += " later"
