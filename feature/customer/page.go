@@ -29,7 +29,7 @@ type accountPage struct {
 	Current    []card // abuse that needs the customer, then other blocks in force
 	Planned    []card
 	Exemptions []card
-	Filters    []card  // blocks with peers for its VMs
+	Filters    []card  // of its VMs
 	Rules      []card  // blocks on all VMs
 	Things     []thing // VMs and apps
 	More       string  // says how many VMs are not listed
@@ -102,9 +102,9 @@ func (v *visit) page(ctx context.Context) *accountPage {
 	}
 	slices.SortFunc(v.vms, func(a, b *fsm.VM) int { return cmp.Or(strings.Compare(a.Name, b.Name), strings.Compare(a.ID, b.ID)) })
 	v.addThings(ctx)
-	v.addBlocks(v.addIncidents())
+	planned := v.addBlocks(v.addIncidents())
 	v.addFilters()
-	planned := v.addExemptions() || len(v.out.Planned) > 0
+	planned = v.addExemptions() || planned
 	v.addQuotas(ctx)
 	v.sum()
 	if planned {
@@ -144,6 +144,10 @@ func (v *visit) addThings(ctx context.Context) {
 		}
 		// The verdict leaves out blocks on all VMs: they are terms of the service, and do not make one VM restricted.
 		if r := v.fleet.Restriction(ctx, fsm.Target{VM: vm.ID}); r != nil {
+			blocks := v.view.Restriction(vm) // r has no details, because the customer has no role that may read blocks
+			if r.Verdict == wire.VerdictRestricted && blocks.OnlyProtects() {
+				r.Verdict = wire.VerdictOnline
+			}
 			if !causes.Runs(vm) && r.Verdict != wire.VerdictCutOff { // the cards say what will restrict it once it runs
 				r.Verdict = wire.VerdictStopped
 			}
@@ -152,7 +156,7 @@ func (v *visit) addThings(ctx context.Context) {
 	}
 	stopped := false
 	for b := range v.view.ActiveOn(fsm.Target{Account: v.account}) {
-		stopped = stopped || b.Kind.CutsOff() && b.Direction != fsm.Out && !v.view.WatchOnly()
+		stopped = stopped || b.CutsOff() && b.ActsOn(fsm.In) && !v.view.WatchOnly()
 	}
 	for _, kind := range v.fleet.Services() {
 		services := kind.Of(v.account)

@@ -31,15 +31,14 @@ func (v *visit) abuseCard(group []*answered) card {
 	}
 	for _, b := range blocks {
 		c.add(v.texts.Text("page_note"), b.PublicNote)
-		if !slices.ContainsFunc(widest, func(w *fsm.Block) bool { return customers.Covers(w, b) }) {
-			widest = append(slices.DeleteFunc(widest, func(w *fsm.Block) bool { return customers.Covers(b, w) }), b)
+		if !slices.ContainsFunc(widest, func(w *fsm.Block) bool { return w.Covers(&b.Terms) }) {
+			widest = append(slices.DeleteFunc(widest, func(w *fsm.Block) bool { return b.Covers(&w.Terms) }), b)
 		}
 	}
-	smtp := &fsm.Block{Terms: fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, PublicOnly: true,
-		Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}}
+	smtp := &fsm.Terms{Kind: fsm.Ports, Direction: fsm.Out, PublicOnly: true, Ports: []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}}
 	for _, b := range widest {
 		c.Lines = append(c.Lines, customers.Effect(v.texts, b))
-		if customers.Cause(main.Kind) == "mail" && b.Kind == fsm.Ports && customers.Covers(b, smtp) {
+		if customers.Cause(main.Kind) == "mail" && b.ClosesPorts() && b.Covers(smtp) {
 			c.Title = v.texts.Text("page_closed_"+main.Kind, "name", main.name())
 		}
 	}
@@ -118,13 +117,13 @@ func (v *visit) addButton(c *card, group []*answered, blocks []*fsm.Block) {
 	v.offer(c, fixed, hint, startsTrial)
 }
 
-// keptClosed reports whether other blocks on a VM stop some of the packets that these blocks stop.
+// keptClosed reports whether other restrictions of a VM stop some of the packets that these blocks stop.
 func (v *visit) keptClosed(id string, blocks []*fsm.Block) bool {
 	active, _ := causes.Of(v.view, fsm.Target{VM: id})
 	for _, c := range active {
 		other := c.Block
-		if !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return b.ID == other.ID }) &&
-			slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return customers.Overlap(b, other) }) {
+		if !other.Protects() && !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return b.ID == other.ID }) &&
+			slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return b.Overlaps(&other.Terms) }) {
 			return true
 		}
 	}

@@ -6,12 +6,14 @@ import (
 	"github.com/palisade/palisade/feature/internal/customers"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/causes"
+	"github.com/palisade/palisade/internal/state/language"
 )
 
 // addBlocks lists the blocks that apply to the account, or will. It leaves out those that the cards of incidents have described.
-func (v *visit) addBlocks(described map[string]bool) {
+// It reports whether a restriction is planned.
+func (v *visit) addBlocks(described map[string]bool) (willRestrict bool) {
 	if v.view.WatchOnly() { // nobody is restricted
-		return
+		return false
 	}
 	active, planned := causes.Of(v.view, fsm.Target{Account: v.account})
 	for b := range v.view.ActiveOn(fsm.Target{Account: v.account}) { // it stops apps, even if all VMs are protected
@@ -36,6 +38,7 @@ func (v *visit) addBlocks(described map[string]bool) {
 		}
 		if b.State == fsm.BlockPending {
 			v.out.Planned = append(v.out.Planned, c)
+			willRestrict = willRestrict || !b.Protects()
 			continue
 		}
 		if b.Reason == fsm.ReasonAbuse && v.explains(b) {
@@ -47,6 +50,7 @@ func (v *visit) addBlocks(described map[string]bool) {
 		}
 		v.out.Current = append(v.out.Current, c)
 	}
+	return willRestrict
 }
 
 // blocksOn returns the active and pending blocks whose target is the VM itself, except hidden ones.
@@ -98,7 +102,8 @@ func (v *visit) blockCard(b *fsm.Block, vms []*fsm.VM) card {
 		note = b.PublicNote // it was written for all whom the block hits
 	}
 	v.addTerms(&c, b)
-	c.Lines = append(c.Lines, customers.Effect(v.texts, b), customers.Why(v.texts, reason)+" "+customers.Remedy(v.texts, reason))
+	texts := v.textsAbout(b)
+	c.Lines = append(c.Lines, customers.Effect(texts, b), customers.Why(texts, reason)+" "+customers.Remedy(texts, reason))
 	if reason == fsm.ReasonUnpaid {
 		c.PayURL = customers.PayURL(v.view, v.account)
 	}
@@ -106,12 +111,20 @@ func (v *visit) blockCard(b *fsm.Block, vms []*fsm.VM) card {
 	return c
 }
 
+func (v *visit) textsAbout(b *fsm.Block) language.Texts {
+	if b.Protects() {
+		return v.texts.OfProtection()
+	}
+	return v.texts
+}
+
 // addTerms says when a block starts and ends, and whether it is automatic.
 func (v *visit) addTerms(c *card, b *fsm.Block) {
+	texts := v.textsAbout(b)
 	if b.State == fsm.BlockPending {
-		c.Lines = append(c.Lines, v.texts.Text("page_starts", "time", v.stamp(b.StartsAt)))
+		c.Lines = append(c.Lines, texts.Text("page_starts", "time", v.stamp(b.StartsAt)))
 	} else {
-		c.add(v.texts.Text("page_since"), v.stamp(b.Since()))
+		c.add(texts.Text("page_since"), v.stamp(b.Since()))
 	}
 	if v.isConfidential(b) {
 		return
@@ -119,13 +132,13 @@ func (v *visit) addTerms(c *card, b *fsm.Block) {
 	origin, own := causes.OriginOf(v.view, b), v.customer().Owns(b)
 	switch {
 	case !origin.EndsAt.IsZero():
-		c.add(v.texts.Text("page_until"), v.stamp(origin.EndsAt))
+		c.add(texts.Text("page_until"), v.stamp(origin.EndsAt))
 	case own && origin.Ends == causes.EndsWithIncident:
-		c.add(v.texts.Text("page_duration"), v.texts.Text("page_until_over"))
+		c.add(texts.Text("page_duration"), texts.Text("page_until_over"))
 	case !b.Target.AllVMs:
-		c.add(v.texts.Text("page_duration"), v.texts.Text("page_until_lifted"))
+		c.add(texts.Text("page_duration"), texts.Text("page_until_lifted"))
 	}
 	if own && customers.IsAutomatic(v.view, b) {
-		c.add(v.texts.Text("page_decision"), v.texts.Text("automatic"))
+		c.add(texts.Text("page_decision"), texts.Text("automatic"))
 	}
 }

@@ -10,45 +10,34 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// Effect says in a sentence what a block does.
-func Effect(t Texts, b *fsm.Block) string {
-	if b.IsFilter() {
-		return filterEffect(t, b)
-	}
-	var text string
-	switch direction := string(b.Direction); b.Kind {
-	case fsm.Gate:
-		text = t.Text("effect_gate")
-	case fsm.Limit:
-		text = t.Text("effect_limit_"+direction, "rate", rateText(t, b.Rate))
-	case fsm.Ports:
-		e, _ := api.EffectOf(b)
-		key, list := portsText(t, "effect", direction, e.Ports)
-		text = t.Text(key, "ports", list)
-	default:
-		text = t.Text("effect_cut_" + direction)
-	}
-	if b.NewOnly {
+// Effect says in a sentence what a block does. It does not name the senders of a filter.
+func Effect(t Texts, b *fsm.Block) (text string) {
+	e, _ := api.EffectOf(b)
+	switch b.Shape() {
+	case fsm.ShapeDrop, fsm.ShapeReject, fsm.ShapeRedirect:
+		text = t.Text("effect_cut_" + e.Direction)
+	case fsm.ShapeNewOnly:
 		text = t.Text("effect_new_only")
+	case fsm.ShapePorts, fsm.ShapePublicPorts:
+		key, list := portsText(t, "effect", e.Direction, e.Ports)
+		text = t.Text(key, "ports", list)
+	case fsm.ShapeLimit, fsm.ShapePublicLimit:
+		text = t.Text("effect_limit_"+e.Direction, "rate", rateText(t, b.Rate))
+	case fsm.ShapeGate:
+		text = t.Text("effect_gate")
+	case fsm.ShapeKeepOut:
+		text = t.Text("effect_from")
+	case fsm.ShapeKeepOutNew:
+		text = t.Text("effect_from_new")
+	case fsm.ShapeKeepOutPorts:
+		text = t.Text("effect_from_ports", "ports", portList(t, e.Ports, true))
+	case fsm.ShapeAllowOnly:
+		text = t.Text("effect_except_from", "ports", portList(t, e.Ports, true))
 	}
-	if b.PublicOnly {
+	if b.SparesPrivateTraffic() {
 		text += " " + t.Text("effect_public")
 	}
 	return text
-}
-
-// filterEffect is Effect for a block with peers. It does not name them.
-func filterEffect(t Texts, b *fsm.Block) string {
-	e, _ := api.EffectOf(b)
-	switch {
-	case b.ExceptFrom != nil:
-		return t.Text("effect_except_from", "ports", portList(t, e.Ports, true))
-	case b.Kind == fsm.Ports:
-		return t.Text("effect_from_ports", "ports", portList(t, e.Ports, true))
-	case b.NewOnly:
-		return t.Text("effect_from_new")
-	}
-	return t.Text("effect_from")
 }
 
 // rateText writes a rate as providers advertise it, such as 2.5 Mbit/s.

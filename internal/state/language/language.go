@@ -17,6 +17,8 @@ const English = "en"
 type Texts struct {
 	view *fsm.View
 	tag  string
+
+	protection bool
 }
 
 // For returns the texts for a tag such as de or pt-br. A text that is missing in pt-br is taken from pt, and then from English. In each of
@@ -60,8 +62,17 @@ func (t Texts) Tag() string {
 	return tag
 }
 
+// OfProtection returns the texts about a gate or a filter. Where a text speaks of a restriction, they have its variant protection_KEY.
+func (t Texts) OfProtection() Texts {
+	t.protection = true
+	return t
+}
+
 // Text returns a text in which each {name} is replaced, or "" for an unknown key. Placeholders within the values stay as they are.
 func (t Texts) Text(key string, nameValuePairs ...string) string {
+	if variant := "protection_" + key; t.protection && shipped()[English][variant] != "" && t.Replaces(variant, key) {
+		key = variant
+	}
 	found, _ := t.lookup(key)
 	var pairs []string
 	for i := 1; i < len(nameValuePairs); i += 2 {

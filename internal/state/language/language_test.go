@@ -64,6 +64,14 @@ func TestTextsFallBack(t *testing.T) {
 	}
 }
 
+func TestAHostersTranslationComesBeforeAnEnglishVariant(t *testing.T) {
+	s := fsmtest.New(t)
+	load(t, s, "fr", "language_name = 'Français'\nautomatic = 'Automatique.'")
+	if got := For(s.View(), "fr").OfProtection().Text("automatic"); got != "Automatique." {
+		t.Error(got)
+	}
+}
+
 func TestWrongFilesAreRefused(t *testing.T) {
 	view := fsmtest.New(t).View()
 	for file, want := range map[string]string{
