@@ -69,7 +69,8 @@ type Occurrence struct {
 	// facts is set only with ToOwner, while the message is being sent. It is a pointer so that programs can compare occurrences.
 	facts *customerFacts
 
-	block *fsm.Block // set while the message is being sent
+	block      *fsm.Block // set while the message is being sent
+	protection bool       // set with block; see isAboutProtection
 
 	routing *exemptionRouting // set with Exemption, until the message is written
 

@@ -160,6 +160,9 @@ func (w words) sentence(e *Occurrence, zone *time.Location) string {
 	if e.State != nil {
 		return w.state(e, zone)
 	}
+	if e.protection {
+		w = w.ofProtection()
+	}
 	if e.ToOwner && w["owner "+e.Type] != "" {
 		return w.toCustomer(e, zone)
 	}

@@ -19,8 +19,9 @@ type customerFacts struct {
 	abuse  string   // kind of the incident, if the customer has to stop it
 	pages  []string // defanged
 
-	extended     bool // the block lasts while its incident is open
-	closedForAll bool // a block on all VMs still stops some of what the lifted block stopped
+	extended      bool // the block lasts while its incident is open
+	closedForAll  bool // a block on all VMs still stops some of what the lifted block stopped
+	onlyProtected bool // the blocks that remain after a lift are no restrictions
 }
 
 func (e *Occurrence) customerFacts() customerFacts {
@@ -36,7 +37,7 @@ func factsOf(view *fsm.View, e *Occurrence) *customerFacts {
 	case incidentBegun:
 		answer, _ := shared.Responses.Get(view, id)
 		for _, block := range answer.Blocks {
-			if b, known := view.Block(block); known && b.State == fsm.BlockActive && restricts(b) && !view.WatchOnly() {
+			if b, known := view.Block(block); known && b.State == fsm.BlockActive && isOnCustomer(b) && !view.WatchOnly() {
 				facts.blocks = append(facts.blocks, b)
 			}
 		}
@@ -46,7 +47,8 @@ func factsOf(view *fsm.View, e *Occurrence) *customerFacts {
 			facts.blocks, facts.extended, id = []*fsm.Block{b}, origin.Ends == causes.EndsWithIncident, origin.Incident
 		}
 	case blockLifted, blockEnded:
-		facts.closedForAll = !e.Former && closedForAll(view, e)
+		left, _, _ := view.RestrictionOf(e.subject(), nil)
+		facts.closedForAll, facts.onlyProtected = !e.Former && closedForAll(view, e), left.OnlyProtects()
 		return facts
 	case exemptionGranted, exemptionEnding, exemptionEnded:
 		if b, known := view.Block(e.Block); known {
@@ -63,18 +65,22 @@ func factsOf(view *fsm.View, e *Occurrence) *customerFacts {
 	return facts
 }
 
-// restricts reports whether a policy's block is on the customer, and not on their attackers.
-func restricts(b *fsm.Block) bool { return !b.Target.Prefix.IsValid() && !b.IsFilter() }
+// isOnCustomer reports whether a policy's block is on the customer, and not on their attackers.
+func isOnCustomer(b *fsm.Block) bool { return !b.Target.Prefix.IsValid() && !b.IsFilter() }
+
+// subject returns the event's VM or, if it has none, its account.
+func (e *Occurrence) subject() fsm.Target {
+	if e.VM == "" {
+		return fsm.Target{Account: e.Owner}
+	}
+	return fsm.Target{VM: e.VM}
+}
 
 func closedForAll(view *fsm.View, e *Occurrence) bool {
-	target := fsm.Target{VM: e.VM}
-	if e.VM == "" {
-		target.Account = e.Owner
-	}
 	lifted, known := view.Block(e.Block)
-	active, _ := causes.Of(view, target)
+	active, _ := causes.Of(view, e.subject())
 	return known && slices.ContainsFunc(active, func(c causes.Cause) bool {
-		return c.Block.Target.AllVMs && customers.Overlap(lifted, c.Block)
+		return c.Block.Target.AllVMs && !c.Block.Protects() && lifted.Overlaps(&c.Block.Terms)
 	})
 }
 
@@ -120,8 +126,9 @@ func (w words) toCustomer(e *Occurrence, zone *time.Location) string {
 	add(facts.extended, w["owner extended"])
 	add(!e.Ends.IsZero() && !facts.extended, w.fill("owner ends", values))
 	add(e.Blocked && e.Type == incidentOver, w["owner still blocked"])
-	add(e.Blocked && e.Type != incidentOver, w["owner others"])
-	add(facts.closedForAll && !e.Blocked, w["owner for all"])
+	restricted := e.Blocked && !facts.onlyProtected
+	add(restricted && e.Type != incidentOver, w["owner others"])
+	add(facts.closedForAll && !restricted, w["owner for all"])
 	return strings.Join(out, " ")
 }
 

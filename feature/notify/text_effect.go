@@ -7,6 +7,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -16,9 +17,23 @@ func (m *Message) withBlocks(view *fsm.View) *Message {
 	out := *m
 	out.Events = slices.Clone(m.Events)
 	for i := range out.Events {
-		out.Events[i].block, _ = view.Block(out.Events[i].Block)
+		e := &out.Events[i]
+		e.block, _ = view.Block(e.Block)
+		e.protection = e.isAboutProtection(view)
 	}
 	return &out
+}
+
+// isAboutProtection reports whether the event's block, or all that outlast its incident, are gates or filters.
+func (e *Occurrence) isAboutProtection(view *fsm.View) bool {
+	ids := []string{e.Block}
+	if e.Type == incidentOver {
+		ids = shared.ActiveBlocksOf(view, e.Incident)
+	}
+	return len(ids) > 0 && !slices.ContainsFunc(ids, func(id string) bool {
+		b, known := view.Block(id)
+		return !known || !b.Protects()
+	})
 }
 
 // staffEffect says what a block does, in words that complete "shop was". A block that the state no longer has is nil.
@@ -26,44 +41,40 @@ func (w words) staffEffect(b *fsm.Block) string {
 	if b == nil {
 		return w["state unknown"]
 	}
-	if b.NewOnly && !b.IsFilter() {
-		return w["state new only"]
-	}
 	effect, _ := api.EffectOf(b)
-	var ports []string
-	for _, p := range effect.Ports {
-		ports = append(ports, p.String())
-	}
 	const maxPorts = 6
-	values := map[string]string{
-		"ports": text.FirstFew(ports, maxPorts, ", "), "rate": w.staffRate(b.Rate), "direction": w["direction "+string(b.Direction)],
-	}
-	if b.IsFilter() {
-		return w.filterEffect(&effect, values)
-	}
-	out := w.fill("state "+string(b.Kind), values)
-	if b.PublicOnly {
+	out := w.fill(stateKey(b.Shape()), map[string]string{
+		"ports": text.FirstFew(api.Each(effect.Ports, wire.Port.String), maxPorts, ", "), "senders": w.staffSenders(b.Senders()),
+		"rate": w.staffRate(b.Rate), "direction": w["direction "+string(b.Direction)],
+	})
+	if b.SparesPrivateTraffic() {
 		out += w["state public"]
 	}
 	return out
 }
 
-func (w words) filterEffect(e *wire.Effect, values map[string]string) string {
-	key, peers := "state from", e.From
+// stateKey returns the key of the text about a shape.
+func stateKey(shape fsm.Shape) string {
+	switch shape {
+	case fsm.ShapePublicPorts:
+		shape = fsm.ShapePorts
+	case fsm.ShapePublicLimit:
+		shape = fsm.ShapeLimit
+	case fsm.ShapeDrop, fsm.ShapeReject, fsm.ShapeRedirect, fsm.ShapeNewOnly, fsm.ShapePorts, fsm.ShapeLimit, fsm.ShapeGate,
+		fsm.ShapeKeepOut, fsm.ShapeKeepOutNew, fsm.ShapeKeepOutPorts, fsm.ShapeAllowOnly: // each has its text in every language
+	}
+	return "state " + string(shape)
+}
+
+func (w words) staffSenders(s *fsm.Senders) string {
+	const maxSenders = 3
 	switch {
-	case e.ExceptFrom != nil:
-		key, peers = "state except", e.ExceptFrom
-	case len(e.Ports) > 0:
-		key = "state from ports"
-	case e.NewOnly:
-		key = "state from new"
+	case s == nil:
+		return ""
+	case s.List != "":
+		return w["list"] + " " + s.List
 	}
-	values["peers"] = w["list"] + " " + peers.List
-	if peers.List == "" {
-		const maxSenders = 3
-		values["peers"] = text.FirstFew(peers.Prefixes, maxSenders, ", ")
-	}
-	return w.fill(key, values)
+	return text.FirstFew(api.Each(s.Prefixes, api.PrefixText), maxSenders, ", ")
 }
 
 func (w words) staffRate(r fsm.Rate) string {

@@ -51,6 +51,10 @@ func Compose(view *fsm.View, m *Mail, link string) ComposedMail {
 
 func (c *composer) compose(m *Mail) ComposedMail {
 	f := &m.Facts
+	if f.protects() {
+		c = new(*c)
+		c.Texts = c.OfProtection()
+	}
 	out := ComposedMail{Type: f.Type, From: c.settings.From, FromName: cmp.Or(c.settings.Name, c.site.Name), ReplyTo: c.settings.ReplyTo}
 	if contact, err := mail.ParseAddress(c.site.Contact); err == nil && out.ReplyTo == "" {
 		out.ReplyTo = contact.Address
@@ -106,13 +110,15 @@ func (c *composer) services(m *Mail) (name, described, list string) {
 }
 
 func subjectKey(f *facts) string {
-	switch {
-	case f.Type != started, len(f.Effects) != 1:
-	case f.Effects[0].Kind.CutsOff() && f.Effects[0].Direction == fsm.Both && !f.Partial:
+	if f.Type != started || len(f.Effects) != 1 {
+		return f.Type
+	}
+	switch b := f.Effects[0].block(); {
+	case b.CutsOff() && b.ActsOn(fsm.Both) && !f.Partial:
 		return "offline"
 	case f.Reason == fsm.ReasonAttack:
 		return "attack"
-	case customers.Cause(f.Abuse) == "mail" && f.Effects[0].Kind == fsm.Ports:
+	case customers.Cause(f.Abuse) == "mail" && b.ClosesPorts():
 		return "mail"
 	}
 	return f.Type
@@ -128,7 +134,7 @@ func (c *composer) effects(f *facts) string {
 	}
 	var sentences []string
 	for _, e := range f.Effects {
-		sentences = append(sentences, customers.Effect(c, e.block()))
+		sentences = append(sentences, e.describe(c))
 	}
 	if f.Partial {
 		sentences = append(sentences, c.Text("mail_partial"))

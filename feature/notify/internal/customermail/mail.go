@@ -1,12 +1,8 @@
 package customermail
 
 import (
-	"fmt"
 	"slices"
 	"time"
-
-	"github.com/palisade/palisade/feature/internal/customers"
-	"github.com/palisade/palisade/fsm"
 )
 
 // A mail's type selects its texts, such as mail_planned and mail_subject_planned. Mails about quotas use the incident's kind instead.
@@ -54,42 +50,19 @@ type facts struct {
 	Starts    time.Time `json:"starts,omitzero"`
 	Ends      time.Time `json:"ends,omitzero"`
 	Automatic bool      `json:"automatic,omitempty"`
-	Approved  bool      `json:"approved,omitempty"` // a person has accepted the policy's proposal
-	Ongoing   bool      `json:"ongoing,omitempty"`  // it ends with its incident
-	Others    bool      `json:"others,omitempty"`   // other restrictions remain
+	Approved  bool      `json:"approved,omitempty"`  // a person has accepted the policy's proposal
+	Ongoing   bool      `json:"ongoing,omitempty"`   // it ends with its incident
+	Others    bool      `json:"others,omitempty"`    // other restrictions remain
+	Protected bool      `json:"protected,omitempty"` // the block that is over was a protection
 }
-
-// effect is what a block does to packets.
-type effect struct {
-	Kind       fsm.Kind        `json:"kind"`
-	Direction  fsm.Direction   `json:"direction"`
-	Rate       fsm.Rate        `json:"rate,omitzero"`
-	Ports      []fsm.PortRange `json:"ports,omitempty"`
-	PublicOnly bool            `json:"public_only,omitempty"`
-	NewOnly    bool            `json:"new_only,omitempty"`
-}
-
-func effectOf(b *fsm.Block) effect {
-	return effect{Kind: b.Kind, Direction: b.Direction, Rate: b.Rate, Ports: b.Ports, PublicOnly: b.PublicOnly, NewOnly: b.NewOnly}
-}
-
-func (e effect) block() *fsm.Block {
-	return &fsm.Block{Terms: fsm.Terms{Kind: e.Kind, Direction: e.Direction, Rate: e.Rate, Ports: e.Ports, PublicOnly: e.PublicOnly,
-		NewOnly: e.NewOnly}}
-}
-
-// String is part of the ids of stored notices. If its result for an effect changed, customers would be mailed again after an upgrade.
-func (e effect) String() string {
-	text := fmt.Sprintf("{%v %v %v %v %v}", e.Kind, e.Direction, e.Rate, e.Ports, e.PublicOnly)
-	if e.NewOnly {
-		text += " new only"
-	}
-	return text
-}
-
-func (e effect) covers(other effect) bool { return customers.Covers(e.block(), other.block()) }
 
 // lacks reports whether an effect stops packets that none of the listed ones does.
 func (f *facts) lacks(e effect) bool {
 	return !slices.ContainsFunc(f.Effects, func(known effect) bool { return known.covers(e) })
+}
+
+// protects reports whether the mail is about a protection, and not about a restriction.
+func (f *facts) protects() bool {
+	restricts := func(e effect) bool { return !e.block().Protects() }
+	return f.Protected || len(f.Effects) > 0 && !slices.ContainsFunc(f.Effects, restricts)
 }

@@ -113,7 +113,7 @@ func (c *collector) addVM(vm *fsm.VM, implied []*fsm.Block) {
 func (c *collector) addApp(name, account string) {
 	app := service{Name: name}
 	for b := range c.view.OpenOn(fsm.Target{Account: account}) {
-		if b.Kind.CutsOff() && b.Direction != fsm.Out {
+		if b.CutsOff() && b.ActsOn(fsm.In) {
 			c.addBlock(&notice{Account: account, Service: app}, b)
 		}
 	}

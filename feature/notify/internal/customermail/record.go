@@ -199,7 +199,7 @@ func hasService(view *fsm.View, account string, s service, now time.Time) bool {
 func (c *comparer) factsFor(n *notice, mailType string) *facts {
 	f := n.Facts
 	if mailType == lifted || mailType == canceled {
-		f = facts{Starts: f.Starts}
+		f = facts{Starts: f.Starts, Protected: f.protects()}
 	}
 	f.Type = mailType
 	if mailType != lifted && mailType != canceled && mailType != paused {
@@ -212,12 +212,12 @@ func (c *comparer) factsFor(n *notice, mailType string) *facts {
 	active, _ := causes.Of(c.view, target)
 	f.Others = slices.ContainsFunc(active, func(other causes.Cause) bool {
 		b := other.Block
-		overlaps := func(e effect) bool { return customers.Overlap(e.block(), b) }
+		overlaps := func(e effect) bool { return e.block().Overlaps(&b.Terms) }
 		switch {
-		case target.VM == "" && b.Target != target:
+		case b.Protects(), target.VM == "" && b.Target != target:
 			return false
 		case b.Target.AllVMs: // a port that is closed for everybody matters only if the customer expects that very port to open
-			return slices.ContainsFunc(n.Facts.Effects, func(e effect) bool { return e.Kind == fsm.Ports && overlaps(e) })
+			return slices.ContainsFunc(n.Facts.Effects, func(e effect) bool { return e.block().ClosesPorts() && overlaps(e) })
 		case c.policy.secrets.Of(b, n.Account) != customers.Public: // only if the mail would otherwise promise traffic that does not pass
 			return mailType != canceled && slices.ContainsFunc(n.Facts.Effects, overlaps)
 		}
