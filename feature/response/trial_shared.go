@@ -63,7 +63,7 @@ func (s *situation) liftable(a *Response) (blocks []*fsm.Block) {
 
 func coversAll(wider, blocks []*fsm.Block) bool {
 	for _, b := range blocks {
-		if !slices.ContainsFunc(wider, func(w *fsm.Block) bool { return customers.Covers(w, b) }) {
+		if !slices.ContainsFunc(wider, func(w *fsm.Block) bool { return w.Covers(&b.Terms) }) {
 			return false
 		}
 	}

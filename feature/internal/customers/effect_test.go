@@ -70,13 +70,6 @@ func TestAHostersTextAboutPortsAlsoAppliesToMail(t *testing.T) {
 	}
 }
 
-func TestANewOnlyBlockCoversNoOther(t *testing.T) {
-	newOnly := &fsm.Block{Terms: fsm.Terms{Kind: fsm.Drop, Direction: fsm.Out, NewOnly: true}}
-	if Covers(newOnly, closing(fsm.Out, tcp(25))) || !Covers(newOnly, newOnly) {
-		t.Error("it covers only blocks like itself")
-	}
-}
-
 func TestTheCustomersTextForEveryForm(t *testing.T) {
 	for _, tag := range []string{"en", "ru"} {
 		texts := language.For(nil, tag)
