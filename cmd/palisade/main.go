@@ -93,7 +93,7 @@ type rootCmd struct {
 
 const description = `Palisade blocks VMs and addresses on every node of a fleet, in the kernel.
 
-Exit codes: 0 done; 1 another error; 2 wrong usage; 3 refused by the fleet; 4 no quorum, or the node cannot be reached; 5 outcome unknown (a retry with the same --key is safe); 6 committed, but not confirmed on every live node in time; 7 committed, but a VM that the block is on is not cut off yet; 8 the fleet differs from the file (config diff).`
+Exit codes: 0 done; 1 another error; 2 wrong usage; 3 refused by the fleet; 4 no quorum, or the node cannot be reached; 5 outcome unknown (a retry with the same --key is safe); 6 committed, but not confirmed on every live node in time; 7 committed, but not yet in force for a VM that the block is on; 8 the fleet differs from the file (config diff).`
 
 func main() {
 	log.SetOutput(os.Stderr) // a package that raft-wal imports has taken over the standard logger

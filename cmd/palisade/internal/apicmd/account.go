@@ -85,7 +85,11 @@ func printAccount(t console.Terminal, a *client.Account) error {
 		cli.Printf(t, "  protect  not blocked for unpaid before %s\n", cli.LocalTime(a.DoNotBlockUntil)+lastDay(a.DoNotBlockUntil))
 	}
 	blocked := blockedBy(a.Blocks, a.OtherReasons)
-	if len(a.Blocks) == 0 && !a.OtherReasons && a.Restriction != nil && a.Restriction.Level != "none" {
+	switch r := a.Restriction; {
+	case r == nil, a.OtherReasons:
+	case r.OnlyProtects: // the next line names the protection
+		blocked = "no"
+	case len(a.Blocks) == 0 && r.Level != "none":
 		blocked = "through its VMs or their addresses"
 	}
 	cli.Printf(t, "  blocked  %s\n", blocked)

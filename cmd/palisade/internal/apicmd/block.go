@@ -208,11 +208,10 @@ func (c *BlockAddCmd) warnOfIncomingMail(t console.Terminal) {
 }
 
 // warnOfOpenAddresses says which addresses of a VM stay open when one of them is blocked. To cut off the VM, the user has to block the VM
-// itself. A block that only limits a rate or closes ports is not meant to cut it off. An error of this look-up is not reported, because the
-// block does not depend on it.
+// itself. A partial block is not meant to cut it off. An error of this look-up is not reported, because the block does not depend on it.
 func warnOfOpenAddresses(ctx context.Context, t console.Terminal, api *client.Client, b *client.Block) {
 	address := b.Target.Prefix
-	if _, err := netip.ParseAddr(address); err != nil || t.JSON() || b.Kind == "limit" || b.Kind == "ports" {
+	if _, err := netip.ParseAddr(address); err != nil || t.JSON() || condition(b) != isCutOff {
 		return
 	}
 	for vm, err := range api.VMs(ctx, client.VMFilter{Search: address}) {
@@ -301,7 +300,7 @@ func (c *BlockLsCmd) noteOthers(ctx context.Context, t console.Terminal, api *cl
 		t.Note("for past blocks on accounts, networks and lists that include it: palisade history %s\n", cli.Cell(c.Target))
 	}
 	if others, _ := openFilters(ctx, api, c.target(c.Target)); len(others) > 0 && !t.JSON() { // the list is right without them
-		t.Note("These blocks keep senders away from %s:%s\n", cli.Cell(c.Target), blockLines(others))
+		t.Note("These filters keep senders away from %s:%s\n", cli.Cell(c.Target), blockLines(others))
 	}
 	r, err := api.Restriction(ctx, c.target(c.Target))
 	if err != nil { // the API reports no restriction for lists and networks

@@ -143,15 +143,15 @@ func warningsOf(r *client.BulkResult) (texts []string) {
 	return texts
 }
 
-// warnNotCutOff names the VMs that the blocks of a bulk request do not cut off.
+// warnNotCutOff names the VMs for which the blocks of a bulk request are not in force.
 func warnNotCutOff(t console.Terminal, results []client.BulkResult) {
-	var open cli.NotCutOffError
+	var open []client.Block
 	for _, r := range results {
-		if r.Block != nil {
-			open = append(open, r.Block.NotCutOff...)
+		if r.Block != nil && len(r.Block.NotCutOff) > 0 {
+			open = append(open, *r.Block)
 		}
 	}
 	if len(open) > 0 {
-		t.Note("palisade: warning: %s\n", cli.Clean(open.Error()))
+		t.Note("palisade: warning: %s\n", cli.Clean(notCutOff(together(open)).Error()))
 	}
 }

@@ -205,9 +205,9 @@ func (c *BlockLiftCmd) liftReason(ctx context.Context, t console.Terminal, api *
 // unconfirmed returns the error for a change that is committed, but that not all live nodes have confirmed in time.
 func unconfirmed(b *client.Block) error {
 	if len(b.NotCutOff) > 0 {
-		return cli.NotCutOffError(b.NotCutOff)
+		return notCutOff(b)
 	}
-	if held := stillHeld(b); len(held) > 0 {
+	if held := stillHeld(b); len(held.VMs) > 0 {
 		return held
 	}
 	var missing []string

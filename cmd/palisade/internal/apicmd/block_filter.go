@@ -16,10 +16,10 @@ import (
 
 // FilterFlags has the flags of "block add" that name where packets come from.
 type FilterFlags struct {
-	From           []string `sets:"from" xor:"peers" placeholder:"ADDRESS" help:"Drop only what this address or CIDR sends to the VM or account that is TARGET. Can be repeated."`
-	FromList       string   `sets:"from" xor:"peers" placeholder:"LIST" help:"Like --from, for the addresses of a list. Also with --all-vms."`
-	ExceptFrom     []string `sets:"except_from" xor:"peers" placeholder:"ADDRESS" help:"With --port: close the ports of the VM or account for all but this address or CIDR. Can be repeated."`
-	ExceptFromList string   `sets:"except_from" xor:"peers" placeholder:"LIST" help:"Like --except-from, for the addresses of a list."`
+	From           []string `sets:"from" xor:"senders" placeholder:"ADDRESS" help:"Drop only what this address or CIDR sends to the VM or account that is TARGET. Can be repeated."`
+	FromList       string   `sets:"from" xor:"senders" placeholder:"LIST" help:"Like --from, for the addresses of a list. Also with --all-vms."`
+	ExceptFrom     []string `sets:"except_from" xor:"senders" placeholder:"ADDRESS" help:"With --port: close the ports of the VM or account for all but this address or CIDR. Can be repeated."`
+	ExceptFromList string   `sets:"except_from" xor:"senders" placeholder:"LIST" help:"Like --except-from, for the addresses of a list."`
 }
 
 // sendersOf returns nil if neither prefixes nor a list are given.
@@ -30,7 +30,7 @@ func sendersOf(prefixes []string, list string) *wire.Peers {
 	return &wire.Peers{Prefixes: prefixes, List: list}
 }
 
-// addFilter turns a request into one for a block with peers, if the flags name any.
+// addFilter turns a request into one for a filter, if the flags name senders.
 func (c *BlockAddCmd) addFilter(req *client.BlockRequest) error {
 	req.From, req.ExceptFrom = sendersOf(c.From, c.FromList), sendersOf(c.ExceptFrom, c.ExceptFromList)
 	switch {
@@ -45,18 +45,7 @@ func (c *BlockAddCmd) addFilter(req *client.BlockRequest) error {
 	return nil
 }
 
-// filterWords describes the peers of a block as the flags do.
-func filterWords(t wire.Terms) string {
-	switch {
-	case t.ExceptFrom != nil:
-		return "except from " + t.ExceptFrom.String()
-	case t.NewOnly:
-		return "new-only from " + t.From.String()
-	}
-	return "from " + t.From.String()
-}
-
-// namedSenders returns the peers that the flags of an unblock name. --from can also name a block, so it counts only with addresses.
+// namedSenders returns the senders that the flags of an unblock name. --from can also name a block, so it counts only with addresses.
 func (c *UnblockCmd) namedSenders() (from, exceptFrom *wire.Peers) {
 	return sendersOf(sortedPrefixes(c.From), c.FromList), sendersOf(sortedPrefixes(c.ExceptFrom), c.ExceptFromList)
 }
@@ -78,14 +67,7 @@ func sortedPrefixes(given string) (all []string) {
 	return slices.Compact(all)
 }
 
-func sameSenders(named, of *wire.Peers) bool {
-	if named == nil || of == nil {
-		return named == of
-	}
-	return named.List == of.List && slices.Equal(named.Prefixes, slices.Sorted(slices.Values(of.Prefixes)))
-}
-
-// openFilters returns the open blocks on the traffic to a VM or an account. Other targets have none.
+// openFilters returns the open filters of a VM or an account. Other targets have none.
 func openFilters(ctx context.Context, api *client.Client, t client.Target) ([]client.Block, error) {
 	if !t.Incoming().IsIncoming() {
 		return nil, nil
@@ -93,7 +75,7 @@ func openFilters(ctx context.Context, api *client.Client, t client.Target) ([]cl
 	return openBlocks(ctx, api, t.Incoming())
 }
 
-// chooseFilter returns the id of the block whose peers the flags name. It returns "" if they name none, or if --from names an ordinary
+// chooseFilter returns the id of the filter whose senders the flags name. It returns "" if they name none, or if --from names an ordinary
 // block, from which the target is to be freed.
 func (c *UnblockCmd) chooseFilter(ctx context.Context, t console.Terminal, api *client.Client) (string, error) {
 	from, exceptFrom := c.namedSenders()
@@ -105,7 +87,7 @@ func (c *UnblockCmd) chooseFilter(ctx context.Context, t console.Terminal, api *
 		return "", err
 	}
 	found := slices.DeleteFunc(slices.Clone(all), func(b client.Block) bool {
-		return !sameSenders(from, b.From) || !sameSenders(exceptFrom, b.ExceptFrom) || c.Reason != "" && b.Reason != c.Reason
+		return !hasSenders(b.Terms, from, exceptFrom) || c.Reason != "" && b.Reason != c.Reason
 	})
 	other, name := "", cli.Cell(c.Target)
 	if c.From != "" {
@@ -118,26 +100,26 @@ func (c *UnblockCmd) chooseFilter(ctx context.Context, t console.Terminal, api *
 	case len(found) == 0 && (other != "" || c.From != "" && len(all) == 0):
 		return "", nil
 	case len(found) == 0:
-		return "", fmt.Errorf("no block on traffic to %s has exactly these peers, so nothing was lifted%s", name, filtersHint(all))
+		return "", fmt.Errorf("no filter on traffic to %s has exactly these senders, so nothing was lifted%s", name, filtersHint(all))
 	case other != "":
-		return "", cli.Usagef("--from %s can mean the peers of %s or the block %s; run palisade unblock %[2]s, or give --from %[3]s",
+		return "", cli.Usagef("--from %s can mean the senders of %s or the block %s; run palisade unblock %[2]s, or give --from %[3]s",
 			cli.Cell(c.From), found[0].ID, other)
 	case len(found) > 1:
-		return "", cli.Usagef("%d blocks on traffic to %s have these peers, and none was lifted; choose by id:%s",
+		return "", cli.Usagef("%d filters on traffic to %s have these senders, and none was lifted; choose by id:%s",
 			len(found), name, blockLines(found))
 	}
 	return found[0].ID, nil
 }
 
-// liftsFilter reports whether a flag is given that can only name peers.
+// liftsFilter reports whether a flag is given that can only name senders.
 func (c *UnblockCmd) liftsFilter() bool {
 	return c.FromList != "" || c.ExceptFrom != "" || c.ExceptFromList != ""
 }
 
-// filtersHint returns an addition to an error that lists blocks with peers, "" if there are none.
+// filtersHint returns an addition to an error that lists filters, "" if there are none.
 func filtersHint(blocks []client.Block) string {
 	if len(blocks) == 0 {
 		return ""
 	}
-	return ". These blocks keep senders away from it, and are lifted by id:" + blockLines(blocks)
+	return ". These filters keep senders away from it, and are lifted by id:" + blockLines(blocks)
 }

@@ -10,6 +10,7 @@ import (
 
 	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // BlockSyncCmd changes the caller's blocks for a reason so that they are on exactly the targets in a file.
@@ -68,11 +69,12 @@ func (c *BlockSyncCmd) Run(ctx context.Context, g *cli.Globals, api *client.Clie
 	if len(r.Unconfirmed) > 0 {
 		all = append(all, &cli.UnconfirmedError{Nodes: r.Unconfirmed})
 	}
-	if held := stillHeld(&client.Block{StillBlocked: r.StillBlocked}); len(held) > 0 {
+	synced := &client.Block{Shape: wire.ShapeDrop, Terms: wire.Terms{Direction: "both"}, StillBlocked: r.StillBlocked, NotCutOff: r.NotCutOff}
+	if held := stillHeld(synced); len(held.VMs) > 0 {
 		all = append(all, held)
 	}
 	if len(r.NotCutOff) > 0 {
-		all = append(all, cli.NotCutOffError(r.NotCutOff))
+		all = append(all, notCutOff(synced))
 	}
 	if r.Refused > 0 {
 		all = append(all, syncRefusal(&r))

@@ -1,7 +1,6 @@
 package apicmd
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -30,38 +29,6 @@ func blockedBy(ids []string, otherReasons bool) string {
 		text += " and for another reason"
 	}
 	return text
-}
-
-// what describes what a block does, as briefly as on the command line: "drop", "limit 10mbit out".
-func what(b *client.Block) string {
-	words := []string{b.Kind}
-	if b.Rate != nil {
-		words = append(words, b.Rate.String())
-	}
-	if len(b.Ports) > 0 {
-		ports := make([]string, len(b.Ports))
-		for i, p := range b.Ports {
-			ports[i] = p.String()
-		}
-		words = append(words, cli.Some(ports, 4))
-	}
-	if b.PublicOnly {
-		words = append(words, "public")
-	}
-	if b.RedirectTo != "" {
-		words = append(words, "to "+b.RedirectTo)
-	}
-	switch {
-	case b.HasPeers():
-		words = append(words, filterWords(b.Terms))
-	case b.NewOnly:
-		words = append(words, "new-only")
-	case b.Direction != "both":
-		words = append(words, b.Direction)
-	case len(b.Ports) > 0: // closing port 25 against spam also stops incoming mail, which few expect
-		words = append(words, "in+out")
-	}
-	return strings.Join(words, " ")
 }
 
 // keepLastWord ends an ellipsized text with the last word of the whole text, in the same width, if that leaves room for the first word.
@@ -104,8 +71,8 @@ func printBlock(t console.Terminal, b *client.Block) {
 	if name := cli.AccountName(t, b.Target.Account); name != "" {
 		cli.Printf(t, "  customer: %s\n", cli.Cell(name))
 	}
-	if peers := cmp.Or(b.From, b.ExceptFrom); peers != nil && len(peers.Prefixes) > 0 {
-		cli.Printf(t, "  peers: %s\n", cli.Cell(strings.Join(peers.Prefixes, ", ")))
+	if senders := sendersIn(b.Terms); senders != nil && len(senders.Prefixes) > 0 {
+		cli.Printf(t, "  senders: %s\n", cli.Cell(strings.Join(senders.Prefixes, ", ")))
 	}
 	if b.Note != "" {
 		cli.Printf(t, "  note: %s\n", cli.Cell(noteText(t, b.Note)))
@@ -114,7 +81,7 @@ func printBlock(t console.Terminal, b *client.Block) {
 		cli.Printf(t, "  public note: %s\n", cli.Cell(b.PublicNote))
 	}
 	if b.TargetGone && (b.State == "active" || b.State == "pending") {
-		cli.Printf(t, "  cuts nobody: the VM is gone\n")
+		cli.Printf(t, "  no effect: the VM is gone\n")
 	}
 	if b.Holder != nil {
 		cli.Printf(t, "  only while %s has the address\n", cli.Cell(b.Holder.String()))
@@ -219,13 +186,8 @@ func printBlocksCSV(t console.Terminal, blocks []client.Block) error {
 		if b.Counters != nil {
 			dropped = strconv.FormatUint(b.Counters.Packets, 10)
 		}
-		switch {
-		case b.HasPeers():
-			b.Direction = filterWords(b.Terms)
-		case b.NewOnly:
-			b.Direction = "new-only"
-		}
-		table.Row(b.ID, targetText(&client.Block{Target: b.Target}), b.VMName, b.Kind, b.Direction, strings.Join(ports, ", "), rate, b.Reason,
+		kind, direction := termsColumns(b.Terms)
+		table.Row(b.ID, targetText(&client.Block{Target: b.Target}), b.VMName, kind, direction, strings.Join(ports, ", "), rate, b.Reason,
 			b.State, b.Actor, cli.OptionalTime(b.CreatedAt), cli.OptionalTime(b.StartsAt), cli.OptionalTime(b.Since), until(&b),
 			cli.OptionalTime(b.LiftedAt), b.LiftedBy,
 			strconv.Itoa(len(b.Receipts)), strconv.Itoa(len(b.Unconfirmed)), dropped, b.Note)

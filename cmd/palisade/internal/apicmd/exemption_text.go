@@ -86,11 +86,7 @@ func (r *exemptionReport) finish(ctx context.Context, w *client.WrittenExemption
 	if err != nil || w.Confirmed {
 		return err
 	}
-	all := together(w.Result.Changed)
-	for _, b := range w.Result.Changed {
-		all.NotCutOff = append(all.NotCutOff, b.NotCutOff...)
-	}
-	return unconfirmed(all)
+	return unconfirmed(together(w.Result.Changed))
 }
 
 func (r *exemptionReport) describe(ctx context.Context, result *wire.ExemptionResult) {
@@ -116,7 +112,7 @@ func (r *exemptionReport) describe(ctx context.Context, result *wire.ExemptionRe
 	}
 	switch left := result.Restriction; {
 	case left == nil:
-	case !r.ended && left.Level != "none":
+	case !r.ended && left.Level != "none" && !left.OnlyProtects:
 		r.warn("%s stays %s", subject, cli.Cell(left.Text()))
 	case !slices.ContainsFunc(result.Changed, func(b client.Block) bool { return b.Target.AllVMs }): // the verdict leaves these out
 		cli.Printf(r.t, "  now: %s\n", cli.Cell(left.Text()))

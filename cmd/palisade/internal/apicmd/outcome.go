@@ -24,11 +24,11 @@ func outcomeText(b *client.Block) string {
 		return cli.Cell(what(b))
 	}
 	text := "blocked"
-	if b.Kind != "drop" || b.NewOnly || b.HasPeers() {
+	if b.Shape != wire.ShapeDrop {
 		text = cli.Cell(what(b))
 	}
 	if len(b.NotCutOff) > 0 || b.Restriction != nil && b.Restriction.NotInForce != "" {
-		text = "is meant to be blocked (" + cli.Cell(what(b)) + "), but that is NOT in force everywhere yet"
+		text = "is meant to be " + briefCondition(b) + " (" + cli.Cell(what(b)) + "), but that is NOT in force everywhere yet"
 	}
 	if b.Target.List != "" || len(b.Exceptions) == 0 { // a list has exceptions for addresses that it may get later
 		return text
@@ -84,7 +84,7 @@ func printWritten(ctx context.Context, t console.Terminal, api *client.Client, w
 	case waited && keyUsed:
 		return &cli.LiftedError{Block: b.ID, State: b.State}
 	case waited && b.State == "active" && (b.WarningCode == wire.WarnNoVM || b.WarningCode == wire.WarnTargetGone):
-		return cli.CutsNobodyError(b.Warning)
+		return cli.CutsNobodyError("nobody is " + condition(b) + ": " + b.Warning)
 	case w.Confirmed:
 		return nil
 	}
@@ -95,7 +95,7 @@ func printWritten(ctx context.Context, t console.Terminal, api *client.Client, w
 func printUnwaited(t console.Terminal, b *client.Block, w client.Written) {
 	text, note := outcomeText(b), ""
 	if b.WarningCode == wire.WarnKeyUsed {
-		text = "is not blocked by it any more: " + b.State
+		text = "is not " + briefCondition(b) + " by it any more: " + b.State
 	}
 	if w.Replayed {
 		note = " (done before, with this key)"
@@ -106,11 +106,11 @@ func printUnwaited(t console.Terminal, b *client.Block, w client.Written) {
 		return
 	}
 	if r := b.Restriction; len(b.NotCutOff) > 0 {
-		t.Note("palisade: warning: %s\n", cli.Clean(cli.NotCutOffError(b.NotCutOff).Error()))
+		t.Note("palisade: warning: %s\n", cli.Clean(notCutOff(b).Error()))
 	} else if b.Unblock == nil && b.State == "active" && r != nil && r.NotInForce != "" {
 		t.Note("palisade: warning: not in force on %s: %s\n", cli.Cell(r.Node), cli.Clean(r.NotInForce))
 	}
-	if held := stillHeld(b); len(held) > 0 {
+	if held := stillHeld(b); len(held.VMs) > 0 {
 		t.Note("palisade: warning: %s\n", cli.Clean(held.Error()))
 	}
 }

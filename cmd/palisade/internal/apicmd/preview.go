@@ -44,7 +44,7 @@ func printPreview(t console.Terminal, p *client.Preview) error {
 				cli.Printf(t, "  warning      %s\n", cli.Cell(b.Warning))
 			}
 			for _, vm := range b.NotCutOff {
-				cli.Printf(t, "  NOT cut off  %s on %s: %s\n", cli.Cell(cmp.Or(vm.Name, vm.VM)), cli.Cell(vm.Node), cli.Cell(vm.Why))
+				cli.Printf(t, "  NOT %s  %s on %s: %s\n", condition(b), cli.Cell(cmp.Or(vm.Name, vm.VM)), cli.Cell(vm.Node), cli.Cell(vm.Why))
 			}
 		}
 		var err error
@@ -86,10 +86,13 @@ func printImpact(t console.Terminal, i *client.Impact) {
 	}
 	reasons.each(func(target, why string) { cli.Printf(t, "  protected    %s (%s)\n", cli.Cell(target), why) })
 	if len(i.Overlaps) > 0 {
-		ids := make([]string, len(i.Overlaps))
+		ids, label := make([]string, len(i.Overlaps)), "protected by"
 		for k := range i.Overlaps {
 			ids[k] = i.Overlaps[k].ID
+			if !i.Overlaps[k].Protects {
+				label = "blocked by"
+			}
 		}
-		cli.Printf(t, "  blocked by   %s\n", strings.TrimSpace(cli.Some(ids, 10)))
+		cli.Printf(t, "  %-12s %s\n", label, strings.TrimSpace(cli.Some(ids, 10)))
 	}
 }

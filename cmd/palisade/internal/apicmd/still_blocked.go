@@ -27,7 +27,7 @@ func stillBlocked(b *client.Block) string {
 			lines = append(lines, fmt.Sprintf("%s is still blocked, by %s", cmp.Or(vm.Name, vm.VM), strings.Join(by, ", ")))
 		}
 	}
-	if r := b.Restriction; len(lines) == 0 && r != nil && r.Level != "none" {
+	if r := b.Restriction; len(lines) == 0 && r != nil && r.Level != "none" && !r.OnlyProtects {
 		return fmt.Sprintf("%s stays %s", freedText(b), r.Text())
 	}
 	return cli.FirstOf(lines)
@@ -43,20 +43,36 @@ func freedText(b *client.Block) string {
 	return targetText(b)
 }
 
-func stillHeld(b *client.Block) (held cli.StillHeldError) {
+func notCutOff(b *client.Block) cli.NotCutOffError {
+	return cli.NotCutOffError{VMs: b.NotCutOff, Condition: condition(b)}
+}
+
+func stillHeld(b *client.Block) cli.StillHeldError {
+	held := cli.StillHeldError{Condition: condition(b)}
 	for _, vm := range b.StillBlocked {
 		if vm.Why != "" {
-			held = append(held, vm)
+			held.VMs = append(held.VMs, vm)
 		}
 	}
 	return held
 }
 
-// together returns one block with every VM and node for which the lift of one of the blocks is not complete. Each occurs only once.
+// together returns one block with every VM and node for which the change of one of the blocks is not complete. Each occurs only once.
+// The result has a shape only if all blocks have the same condition.
 func together(blocks []client.Block) *client.Block {
 	var all client.Block
 	known := map[string]bool{}
 	for i := range blocks {
+		if i == 0 {
+			all.Shape, all.Direction = blocks[i].Shape, blocks[i].Direction
+		} else if condition(&blocks[i]) != condition(&all) {
+			all.Shape = ""
+		}
+		for _, vm := range blocks[i].NotCutOff {
+			if id := "open " + vm.VM; !known[id] {
+				known[id], all.NotCutOff = true, append(all.NotCutOff, vm)
+			}
+		}
 		for _, vm := range blocks[i].StillBlocked {
 			if id := "vm " + vm.VM; !known[id] {
 				known[id], all.StillBlocked = true, append(all.StillBlocked, vm)
@@ -76,7 +92,8 @@ func together(blocks []client.Block) *client.Block {
 func warnStillBlocked(t console.Terminal, results []client.BulkResult) {
 	var lifted []client.Block
 	for _, r := range results {
-		if lifted = append(lifted, r.Blocks...); r.Block != nil {
+		lifted = append(lifted, r.Blocks...)
+		if r.Block != nil && len(r.Block.StillBlocked) > 0 {
 			lifted = append(lifted, *r.Block)
 		}
 	}

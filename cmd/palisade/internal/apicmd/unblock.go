@@ -17,16 +17,16 @@ type UnblockCmd struct {
 	Target string `arg:"" names:"target" sets:"within" help:"Address, CIDR, VM, account or list. Or the id of a block."`
 	UnblockFlags
 
-	FromList       string `xor:"peers" placeholder:"LIST" help:"Lift the block on traffic to TARGET that was added with this --from-list."`
-	ExceptFrom     string `xor:"peers" placeholder:"ADDRESS" help:"Lift the block on traffic to TARGET that was added with this --except-from. Separate several addresses by commas."`
-	ExceptFromList string `xor:"peers" placeholder:"LIST" help:"Lift the block on traffic to TARGET that was added with this --except-from-list."`
+	FromList       string `xor:"senders" placeholder:"LIST" help:"Lift the filter of TARGET that was added with this --from-list."`
+	ExceptFrom     string `xor:"senders" placeholder:"ADDRESS" help:"Lift the filter of TARGET that was added with this --except-from. Separate several addresses by commas."`
+	ExceptFromList string `xor:"senders" placeholder:"LIST" help:"Lift the filter of TARGET that was added with this --except-from-list."`
 }
 
 // Run implements the command.
 func (c *UnblockCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
 	if c.Bans || c.Actor != "" || c.VMs {
 		if c.liftsFilter() {
-			return cli.Usagef("--bans, --actor and --vms lift no block with peers")
+			return cli.Usagef("--bans, --actor and --vms lift no filter")
 		}
 		return (&BlockLiftCmd{IDs: []string{c.Target}, UnblockFlags: c.UnblockFlags}).Run(ctx, t, api)
 	}
@@ -35,7 +35,7 @@ func (c *UnblockCmd) Run(ctx context.Context, t console.Terminal, api *client.Cl
 	}
 	id, err := c.chooseFilter(ctx, t, api)
 	if id != "" {
-		c.From = "" // it has named peers, and the whole block is meant
+		c.From = "" // it has named senders, and the whole filter is meant
 	} else if err == nil {
 		id, err = c.choose(ctx, t, api)
 	}

@@ -21,9 +21,9 @@ func unblockText(b *client.Block) string {
 				freed = append(freed, exceptionText(e))
 			}
 		}
-		return "stays blocked, except " + strings.Join(freed, ", ")
+		return "stays " + briefCondition(b) + ", except " + strings.Join(freed, ", ")
 	case u.Action == "scheduled" && b.State == "active":
-		return "stays blocked for now"
+		return "stays " + briefCondition(b) + " for now"
 	case u.Action == "lifted" && !u.Until.IsZero():
 		return "lifted, since it would have ended before " + cli.LocalTime(u.Until) + "; billing and policies may block again from then on"
 	default:
@@ -44,8 +44,12 @@ func consequences(b *client.Block) (warnings []string) {
 	if others := stillBlocked(b); others != "" {
 		warnings = append(warnings, others)
 	}
+	state, verb, change := "blocked", "block", "this frees %s from %s"
+	if !restricts(b) { // the blocks that outlast it can be of any shape
+		state, verb, change = "covered", "cover", "this leaves %s without %s"
+	}
 	if b.FreedVMs != nil {
-		warnings = append(warnings, fmt.Sprintf("this frees %s from %s. You or an admin can take it back for 15 minutes: palisade block undo %s",
+		warnings = append(warnings, fmt.Sprintf(change+". You or an admin can take it back for 15 minutes: palisade block undo %s",
 			cli.Count(*b.FreedVMs, "VM"), what(b), b.ID))
 	}
 	for _, other := range b.OutlastedBy {
@@ -53,13 +57,13 @@ func consequences(b *client.Block) (warnings []string) {
 		if !other.EndsAt.IsZero() {
 			end = "until " + cli.LocalTime(other.EndsAt)
 		}
-		warnings = append(warnings, fmt.Sprintf("%s stays blocked by %s (%s), %s. To end that block: palisade unblock %[2]s [--at TIME]",
-			targetText(b), other.Block, other.Reason, end))
+		warnings = append(warnings, fmt.Sprintf("%s stays %s by %s (%s), %s. To end that block: palisade unblock %[3]s [--at TIME]",
+			targetText(b), state, other.Block, other.Reason, end))
 	}
 	if r := b.Reblock; r != nil {
 		text := fmt.Sprintf("the next sync of %s will block %s again if it is still listed", r.Actor, targetText(b))
 		if r.By == "policy" {
-			text = fmt.Sprintf("%s will block %s again in its next incident", r.Actor, targetText(b))
+			text = fmt.Sprintf("%s will %s %s again in its next incident", r.Actor, verb, targetText(b))
 		}
 		warnings = append(warnings, fmt.Sprintf("%s. To grant a grace period instead: palisade unblock %s --for %s "+
 			"(if it is lifted already, first: palisade block undo %[2]s)", text, b.ID, cmp.Or(r.MaxGrace, "3d")))

@@ -53,7 +53,11 @@ func (c *VMLsCmd) Run(ctx context.Context, t console.Terminal, api *client.Clien
 	}
 	head := []string{"ID", "NAME", "NODE", "STATE", "OWNER", "ADDRESSES", "BLOCKED BY"}
 	return cli.PrintList(t, api.VMs(ctx, f), head, func(v client.VM) []string {
-		blockedBy := strings.TrimPrefix(list.Some(v.Blocks, 4)+briefRestriction(&v.Restriction), ": ")
+		ids := list.Some(v.Blocks, 4)
+		if v.Restriction.OnlyProtects {
+			ids += " (protects)"
+		}
+		blockedBy := strings.TrimPrefix(ids+briefRestriction(&v.Restriction), ": ")
 		name, owner := list.Labelled(v.Name, v.Label), list.Labelled(v.Owner, v.OwnerLabel)
 		return []string{v.ID, name, place(&v), v.State, owner, list.Some(v.Addresses, 3), blockedBy}
 	})
@@ -68,7 +72,7 @@ func briefRestriction(r *client.Restriction) string {
 		return ": NOT in force yet"
 	}
 	if r.NotLifted != "" {
-		return ": may still be cut off"
+		return ": may still be affected"
 	}
 	if r.Level == "none" {
 		return map[wire.Verdict]string{wire.VerdictPlanned: ": planned", wire.VerdictUncertain: ": not certain"}[r.Verdict]
@@ -181,9 +185,13 @@ func printVM(t console.Terminal, v *client.VM) error {
 	}
 	effect := restrictionText(&v.Restriction)
 	if v.State == "gone" && len(v.Blocks) > 0 {
-		effect = ", which cuts nobody: the VM is gone"
+		effect = ", which has no effect: the VM is gone"
 	}
-	cli.Printf(t, "  blocked    %s%s\n", blockedBy(v.Blocks, v.OtherReasons), effect)
+	by := blockedBy(v.Blocks, v.OtherReasons)
+	if v.Restriction.OnlyProtects {
+		by = "no; protected " + by
+	}
+	cli.Printf(t, "  blocked    %s%s\n", by, effect)
 	return nil
 }
 
@@ -223,7 +231,7 @@ func restrictionText(r *client.Restriction) string {
 		return ": NOT in force on its node yet; " + cli.Cell(r.NotInForce)
 	}
 	if r.NotLifted != "" {
-		return ": may still be cut off by a block that is over; " + cli.Cell(r.NotLifted)
+		return ": may still be affected by a block that is over; " + cli.Cell(r.NotLifted)
 	}
 	switch r.Level {
 	case "none":

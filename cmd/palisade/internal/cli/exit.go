@@ -48,16 +48,19 @@ func (e *LiftedError) Error() string {
 	return fmt.Sprintf("nothing is blocked: this key made %s before, which is %s since. To block again, use another key", e.Block, e.State)
 }
 
-// NotCutOffError says that a block is committed, but that some of its VMs can still be reached. The result was printed.
-type NotCutOffError []client.NotCutOff
+// NotCutOffError says that a block is committed, but not in force for some of its VMs. The result was printed.
+type NotCutOffError struct {
+	VMs       []client.NotCutOff
+	Condition string // what the block makes of a VM, such as "cut off" or "protected"
+}
 
 func (e NotCutOffError) Error() string {
 	const limit = 5
 	var lines []string
-	for _, vm := range e[:min(len(e), limit)] {
-		lines = append(lines, fmt.Sprintf("%s is NOT cut off yet: it runs on %s; %s", cmp.Or(vm.Name, vm.VM), vm.Node, vm.Why))
+	for _, vm := range e.VMs[:min(len(e.VMs), limit)] {
+		lines = append(lines, fmt.Sprintf("%s is NOT %s yet: it runs on %s; %s", cmp.Or(vm.Name, vm.VM), e.Condition, vm.Node, vm.Why))
 	}
-	if more := len(e) - limit; more > 0 {
+	if more := len(e.VMs) - limit; more > 0 {
 		lines = append(lines, fmt.Sprintf("nor are %d more VMs", more))
 	}
 	return strings.Join(lines, "\n")
@@ -66,7 +69,7 @@ func (e NotCutOffError) Error() string {
 // CutsNobodyError says that a block is in force, but that its target has no VM now. The result was printed.
 type CutsNobodyError string
 
-func (e CutsNobodyError) Error() string { return "nobody is cut off: " + string(e) }
+func (e CutsNobodyError) Error() string { return string(e) }
 
 // SeveralError holds the errors of a command that was given several names. The last error decides the exit code, because a command stops at
 // an error that would repeat for the next name.
@@ -286,12 +289,15 @@ func (e *RefusedError) Error() string {
 func (e *RefusedError) Unwrap() error { return e.First }
 
 // StillHeldError says that a block is lifted, but that the nodes of VMs may still enforce it. The result was printed.
-type StillHeldError []client.StillBlocked
+type StillHeldError struct {
+	VMs       []client.StillBlocked
+	Condition string // as in NotCutOffError
+}
 
 func (e StillHeldError) Error() string {
 	var lines []string
-	for _, vm := range e {
-		lines = append(lines, fmt.Sprintf("%s may still be cut off: it runs on %s; %s", cmp.Or(vm.Name, vm.VM), vm.Node, vm.Why))
+	for _, vm := range e.VMs {
+		lines = append(lines, fmt.Sprintf("%s may still be %s: it runs on %s; %s", cmp.Or(vm.Name, vm.VM), e.Condition, vm.Node, vm.Why))
 	}
 	return FirstOf(lines)
 }
