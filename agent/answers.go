@@ -65,7 +65,7 @@ func (r *reporter) countGates(ctx context.Context, rep *fsm.Report) {
 	view := r.view()
 	for id, report := range rep.Blocks {
 		b, known := view.Block(id)
-		if !known || b.Kind != fsm.Gate || b.State.Over() {
+		if !known || b.Enforcer() != fsm.EnforcerGate || b.State.Over() {
 			continue
 		}
 		vms := []string{b.Target.VM}

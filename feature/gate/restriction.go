@@ -70,7 +70,7 @@ func (g *gates) decide(s *restrict.State) (measures []measure) {
 		learning := terms{Arriving: vm.Node != s.Local.Node && vm.Destination == s.Local.Node, Links: links[vm.ID]}
 		learn := victims[vm.ID]
 		for _, b := range s.BlocksOf(vm) {
-			if b.Kind == fsm.Gate {
+			if b.IsGate() {
 				gate, d := learning, g.demandOf(vm.ID)
 				gate.Rate, learn = cmp.Or(b.Rate.Packets, fsm.DefaultGateRate), true
 				gate.Adaptive, gate.Usual, gate.Widened = b.Rate.Packets == 0, d.usual, d.widening.rate

@@ -49,7 +49,7 @@ func addBlock(q *state.Quota, view *fsm.View, now time.Time, replaced []*fsm.Blo
 		}
 	}
 	if q.Then == state.ThenLimit {
-		op.Kind, op.Rate, op.PublicOnly = fsm.Limit, fsm.Rate{Bits: q.Rate}, true
+		op.Terms = fsm.Terms{Kind: fsm.Limit, Rate: fsm.Rate{Bits: q.Rate}, PublicOnly: true}
 	}
 	if res, _ := view.Try(fsm.Command{Actor: actor, Time: now, Op: op}); res.Err != nil {
 		return nil, res.Err.Detail

@@ -195,7 +195,7 @@ func (f *facts) addBlock(b *fsm.Block) {
 		ID: b.ID, Kind: string(b.Kind), Direction: string(b.Direction), Reason: b.Reason, Note: b.Note, State: string(b.State),
 		SetBy: b.Actor, SetAt: stamp{b.CreatedAt}, EndsAt: stamp{b.EndsAt}, Ended: stamp{b.LiftedAt}, EndedBy: b.LiftedBy, Version: b.Revision,
 	}
-	if b.NewOnly {
+	if b.SparesReplies() {
 		row.Direction = "new-only"
 	}
 	switch t := b.Target; {

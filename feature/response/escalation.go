@@ -38,7 +38,7 @@ func (s *situation) limitsToExceed() (blocks []string) {
 		return nil
 	}
 	for _, id := range a.Blocks {
-		if b, known := s.block(id); known && b.Kind == fsm.Limit {
+		if b, known := s.block(id); known && b.LimitsRate() {
 			blocks = append(blocks, id)
 		}
 	}

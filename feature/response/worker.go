@@ -218,8 +218,8 @@ func (w *worker) block(ctx context.Context, id string, step int, request *StepRe
 		a.State, a.Why = stateRefused, invalid.Detail
 		return nil //nolint:nilerr // the response has the reason
 	}
-	if incident.IsQuota(a.Kind) && op.Kind == fsm.Limit {
-		op.PublicOnly = true
+	if incident.IsQuota(a.Kind) && op.LimitsRate() {
+		op.PublicOnly = true //nolint:forbidigo // it builds a request
 	}
 	switch refused, err := w.addBlock(ctx, id, step, op, a); {
 	case refused == nil:

@@ -120,13 +120,11 @@ func blocksByVM(view *fsm.View, ids []string, only string) map[string][]*fsm.Blo
 func hinders(b *fsm.Block, kind string) bool {
 	fromVM := incident.KindOf(kind).FromVM
 	switch {
-	case b.Kind == fsm.Gate:
-		return !fromVM
-	case b.Kind.CutsOff(): // in the other direction, it drops the answers
+	case b.CutsOff(), b.SparesReplies(): // in the other direction, it drops the answers
 		return true
-	case fromVM && b.Direction == fsm.In, !fromVM && b.Direction == fsm.Out:
+	case fromVM && !b.ActsOn(fsm.Out), !fromVM && !b.ActsOn(fsm.In):
 		return false
-	case b.Kind != fsm.Ports, flowsOf(kind) == nil:
+	case !b.ClosesPorts(), flowsOf(kind) == nil:
 		return true
 	}
 	return slices.ContainsFunc(flowsOf(kind), func(t flow) bool {

@@ -8,6 +8,8 @@ import (
 	"sync"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/sense/count"
@@ -284,14 +286,9 @@ func getsOut(blocks []*fsm.Block, kind string, m *detect.Moment, tried float64) 
 	left := slices.Clone(ports)
 	for _, b := range blocks {
 		switch {
-		case b.Direction == fsm.In, b.Kind == fsm.Limit, b.Kind == fsm.Gate:
-		case b.Kind == fsm.Ports:
-			left = slices.DeleteFunc(left, func(port uint16) bool {
-				return slices.ContainsFunc(b.Ports, func(p fsm.PortRange) bool {
-					const tcp = 6
-					return p.Protocol == tcp && (p.First == 0 && p.Last == 0 || p.First <= port && port <= p.Last)
-				})
-			})
+		case !b.ActsOn(fsm.Out), b.LimitsRate():
+		case b.ClosesPorts():
+			left = slices.DeleteFunc(left, func(port uint16) bool { return b.HasPort(unix.IPPROTO_TCP, port) })
 		default:
 			return 0
 		}
@@ -310,9 +307,9 @@ func getsOut(blocks []*fsm.Block, kind string, m *detect.Moment, tried float64) 
 func misleads(blocks []*fsm.Block, kind string) bool {
 	return slices.ContainsFunc(blocks, func(b *fsm.Block) bool {
 		switch {
-		case b.Direction == fsm.Out, b.Kind == fsm.Ports:
+		case !b.ActsOn(fsm.In), b.ClosesPorts():
 			return false
-		case b.Kind == fsm.Limit, b.Kind == fsm.Gate:
+		case b.LimitsRate(), b.IsGate():
 			return kind == "scan" || kind == "syn_flood_out"
 		}
 		return true

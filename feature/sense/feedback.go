@@ -85,7 +85,7 @@ func (d *detector) causedByBlocks(view *fsm.View, id string, f detect.Finding, m
 		return false
 	}
 	r, usual, blocks := &d.rules[f.Rule], d.usualLoad(id), view.ApplyingTo(vm.WithoutReported())
-	drops := func(b *fsm.Block) bool { return b.Kind.CutsOff() || b.Kind == fsm.Limit }
+	drops := func(b *fsm.Block) bool { return b.CutsOff() || b.SparesReplies() || b.LimitsRate() }
 	if !slices.ContainsFunc(blocks, drops) {
 		return false
 	}

@@ -1,7 +1,6 @@
 package sense
 
 import (
-	"cmp"
 	"slices"
 	"time"
 
@@ -12,14 +11,14 @@ import (
 // gateRate returns how many packets of new connections the gate of a VM lets through in a second, 0 if the VM has no gate.
 func gateRate(view *fsm.View, vm *fsm.VM) (lowest uint64) {
 	for _, b := range view.ApplyingTo(vm) {
-		if rate := cmp.Or(b.Rate.Packets, fsm.DefaultGateRate); b.Kind == fsm.Gate && (lowest == 0 || rate < lowest) {
+		if rate := b.GateRate(); b.IsGate() && (lowest == 0 || rate < lowest) {
 			lowest = rate
 		}
 	}
 	return lowest
 }
 
-func isActiveGate(b *fsm.Block) bool { return b.Kind == fsm.Gate && b.State == fsm.BlockActive }
+func isActiveGate(b *fsm.Block) bool { return b.IsGate() && b.State == fsm.BlockActive }
 
 // gatedOn returns the VMs on a node that are behind one of the gates, possibly more than once.
 func gatedOn(view *fsm.View, gates []*fsm.Block, node string) (ids []string) {

@@ -37,7 +37,7 @@ func gated(r *fsm.Restriction, kind string) bool {
 	if incident.KindOf(kind).FromVM || incident.IsQuota(kind) {
 		return false
 	}
-	return r.Everywhere(fsm.In, func(b *fsm.Block) bool { return b.Kind == fsm.Gate })
+	return r.Everywhere(fsm.In, (*fsm.Block).IsGate)
 }
 
 // stops reports whether blocks stop the traffic of an incident: they must cover its ports, its direction and all addresses. A rate limit
@@ -54,7 +54,7 @@ func stops(r *fsm.Restriction, kind string, seen func() *incident.Summary) bool 
 		return len(list) > 0 && !slices.ContainsFunc(list, func(p flow) bool { return !closed(p) })
 	}
 	if incident.IsQuota(kind) {
-		return r.Everywhere(direction, func(b *fsm.Block) bool { return b.CutsOff() || b.Kind == fsm.Limit })
+		return r.Everywhere(direction, func(b *fsm.Block) bool { return b.CutsOff() || b.LimitsRate() })
 	}
 	return closed(flow{}) || all(flowsOf(kind)) || all(mainPorts(seen()))
 }
@@ -63,7 +63,7 @@ func stops(r *fsm.Restriction, kind string, seen func() *incident.Summary) bool 
 func onAllAddresses(view *fsm.View, vm *fsm.VM) (blocks []*fsm.Block) {
 	r := view.Restriction(vm)
 	for _, e := range r.Effects {
-		is := func(b *fsm.Block) bool { return b == e.Block && !b.NewOnly } // NewOnly lets UDP to high ports pass
+		is := func(b *fsm.Block) bool { return b == e.Block && !b.SparesReplies() } // UDP to high ports looks like a reply
 		if r.Everywhere(fsm.Out, is) {
 			blocks = append(blocks, e.Block)
 		}
@@ -97,12 +97,7 @@ type flow struct {
 	port     uint16
 }
 
-func (t flow) closedBy(b *fsm.Block) bool {
-	return b.Kind == fsm.Ports && slices.ContainsFunc(b.Ports, func(p fsm.PortRange) bool {
-		whole := p.First == 0 && p.Last == 0
-		return t.protocol != 0 && p.Protocol == t.protocol && (whole || t.port != 0 && p.First <= t.port && t.port <= p.Last)
-	})
-}
+func (t flow) closedBy(b *fsm.Block) bool { return b.ClosesPorts() && b.HasPort(t.protocol, t.port) }
 
 // flowsOf returns all traffic that incidents of a kind can have, nil if that is anything.
 func flowsOf(kind string) (all []flow) {

@@ -88,7 +88,7 @@ func (routers) Check(ctx context.Context, f api.Fleet, op fsm.AddBlock) error {
 		op.Target.VM = vm.ID
 	}
 	switch {
-	case op.Kind != "" && op.Kind != fsm.Drop && op.Kind != fsm.Ports:
+	case op.Shape() != fsm.ShapeDrop && !op.ClosesPorts() && !op.IsFilter() && !op.SparesReplies(): // the last two have other targets
 		return api.RefuseField(field, true, "goes with the kinds drop and ports: a router can't %s", op.Kind)
 	case op.Direction == fsm.Out:
 		return api.RefuseField(field, true, "stops what comes to the target; the direction is out")

@@ -93,10 +93,21 @@ func (p *MistakeCheck) Refusal(op fsm.Op, force bool, fields func() Fields) *wir
 	return problem
 }
 
+// mayLockOut reports whether a block of this shape keeps the addresses of its target from connecting to any port of a node.
+func mayLockOut(shape fsm.Shape) bool {
+	switch shape {
+	case fsm.ShapeDrop, fsm.ShapeReject, fsm.ShapeRedirect, fsm.ShapeNewOnly:
+		return true
+	case fsm.ShapePorts, fsm.ShapePublicPorts, fsm.ShapeLimit, fsm.ShapePublicLimit, fsm.ShapeGate:
+	case fsm.ShapeKeepOut, fsm.ShapeKeepOutNew, fsm.ShapeKeepOutPorts, fsm.ShapeAllowOnly:
+	}
+	return false
+}
+
 // cutsAdministrator refuses a block that would drop the packets of an address from which the fleet is administered: from there, nobody
 // could reach a node to lift the block. The caller's own address is checked first.
 func (p *MistakeCheck) cutsAdministrator(add fsm.AddBlock) *fsm.Error {
-	if add.Force || add.ConfirmWithin > 0 || !add.Kind.CutsOff() {
+	if add.Force || add.ConfirmWithin > 0 || !mayLockOut(add.Shape()) {
 		return nil
 	}
 	refused := p.strandedBy(p.resolve(add.Target))

@@ -78,7 +78,7 @@ func (p *MistakeCheck) WithAllReasons(op fsm.Op, refused *fsm.Error) *fsm.Error 
 // objections returns all reasons against a block that force overrides.
 func (p *MistakeCheck) objections(add fsm.AddBlock) (reasons []string) {
 	target := p.resolve(add.Target)
-	if add.Kind.CutsOff() {
+	if mayLockOut(add.Shape()) {
 		if refused := p.strandedBy(target); refused != nil {
 			reasons = append(reasons, refused.Detail)
 		}

@@ -4,7 +4,6 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/state/causes"
 )
 
 // AddDoubtOfAddress makes the verdict on an address without a VM uncertain if a node that is down may lack a change of its blocks. Such an
@@ -21,7 +20,8 @@ func (s *Shared) AddDoubtOfAddress(q *Question, out *wire.Restriction) {
 			continue
 		}
 		for b := range q.View.Blocks("") {
-			if !receipts.Begun(b) || !causes.Covers(q.View, b, q.Target.Prefix) {
+			letsIn := b.IsFilter() && !b.KeepsOutSenders()
+			if !receipts.Begun(b) || letsIn || !q.View.NamesAddress(b, q.Target.Prefix) {
 				continue
 			}
 			applies := b.State == fsm.BlockActive && !b.Excepts(q.Target)

@@ -153,7 +153,7 @@ func isInvolved(v *fsm.View, e *fsm.Exemption, b *fsm.Block) bool {
 	if b.Target.List == "" || e.Subject == b.Target {
 		return true
 	}
-	return slices.ContainsFunc(addressesOf(v, e.Subject), func(p netip.Prefix) bool { return causes.Covers(v, b, p) })
+	return slices.ContainsFunc(addressesOf(v, e.Subject), func(p netip.Prefix) bool { return v.NamesAddress(b, p) })
 }
 
 // addressesOf returns a prefix, or the addresses of a VM or an account.

@@ -9,7 +9,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// filterWarning returns the warning about an open block with peers.
+// filterWarning returns the warning about an open filter.
 func filterWarning(v *fsm.View, b *fsm.Block) blockWarning {
 	_, listed, isList := v.List(b.SenderList())
 	switch hasVMs := len(slices.Collect(v.Receivers(b.Target))) > 0; {
@@ -17,14 +17,14 @@ func filterWarning(v *fsm.View, b *fsm.Block) blockWarning {
 		return blockWarning{wire.WarnTargetGone, fmt.Sprintf("VM %s is gone: this drops nothing unless it comes back", b.Target.ToVM)}
 	case b.Target.ToAccount != "" && !hasVMs:
 		return blockWarning{wire.WarnNoVM, fmt.Sprintf("account %s covers no VM now", b.Target.ToAccount)}
-	case b.From != nil && isList && b.Kind == fsm.Drop && !b.NewOnly:
+	case b.Shape() == fsm.ShapeKeepOut && isList:
 		return blockWarning{text: "this also breaks connections from the VMs to the listed addresses, because the replies are dropped"}
-	case b.From != nil:
+	case b.KeepsOutSenders():
 		return blockWarning{}
 	}
 	has := func(family string) bool {
 		all := netip.MustParsePrefix(family)
-		return listed.Overlaps(all) || slices.ContainsFunc(b.ExceptFrom.Prefixes, all.Overlaps)
+		return listed.Overlaps(all) || slices.ContainsFunc(b.Senders().Prefixes, all.Overlaps)
 	}
 	switch ipv4, ipv6 := has("0.0.0.0/0"), has("::/0"); {
 	case !ipv4 && !ipv6:

@@ -120,7 +120,7 @@ func rowsOfBlock(v *fsm.View, b *fsm.Block) (rows []scheduleRow) {
 		rows = append(rows, newScheduleRow(b, b.EndsAt, wire.DueEnd, fsm.Target{}))
 	}
 	for _, e := range b.Exceptions() {
-		if b.Target.List != "" && !causes.Covers(v, b, e.Target.Prefix) { // the exception is there in case the list gets the address
+		if b.Target.List != "" && !v.NamesAddress(b, e.Target.Prefix) { // the exception is there in case the list gets the address
 			continue
 		}
 		if at := causes.StartFor(b, e.Target); !at.IsZero() && at.Equal(e.EndsAt) {

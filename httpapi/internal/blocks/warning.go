@@ -73,7 +73,7 @@ func (s *Resource) shortWarning(v *fsm.View, b *fsm.Block) blockWarning {
 		}
 		return blockWarning{text: withoutPage(v, b)}
 	}
-	if b.Target.Account == "" || b.Kind.CutsOff() && len(s.ServicesOf(b.Target.Account)) > 0 {
+	if b.Target.Account == "" || b.CutsOff() && len(s.ServicesOf(b.Target.Account)) > 0 {
 		return blockWarning{}
 	}
 	// An account without VMs is allowed, but usually a typing error.
@@ -155,7 +155,7 @@ func cutsNobody(v *fsm.View, b *fsm.Block) string {
 
 // withoutPage says that a redirect shows no page for a VM, because none of its addresses is certain. It returns "" for other blocks.
 func withoutPage(v *fsm.View, b *fsm.Block) string {
-	if b.Kind != fsm.Redirect {
+	if !b.ShowsPage() {
 		return ""
 	}
 	for vm := range v.Targeted(b.Target) {

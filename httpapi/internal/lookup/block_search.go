@@ -1,10 +1,8 @@
 package lookup
 
 import (
-	"cmp"
 	"context"
 	"net/netip"
-	"slices"
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
@@ -60,15 +58,10 @@ func (q *BlockSearch) Finds(v *fsm.View, b *fsm.Block) bool {
 	if q.text == "" || q.Notes && api.ContainsFold(b.Note, q.text) || blockHas(v, b, q.text) {
 		return true
 	}
-	t := b.Target.Receiver()
-	if q.prefix.IsValid() {
-		if t.Prefix.IsValid() && t.Prefix.Overlaps(q.prefix) || b.IsFilter() && slices.ContainsFunc(b.Senders().Prefixes, q.prefix.Overlaps) {
-			return true
-		}
-		if _, set, ok := v.List(cmp.Or(t.List, b.SenderList())); ok && set.Overlaps(q.prefix) {
-			return true
-		}
+	if q.prefix.IsValid() && v.NamesAddress(b, q.prefix) {
+		return true
 	}
+	t := b.Target.Receiver()
 	switch {
 	case t.Account != "":
 		return q.owners[t.Account]

@@ -49,17 +49,8 @@ func Of(view *fsm.View, t fsm.Target) (active, planned []Cause) {
 
 // OnAll returns the open blocks on all VMs from which at least one of these VMs is not exempt.
 func OnAll(view *fsm.View, vms []*fsm.VM) (all []Cause) {
-	blocks := view.RestrictingAllVMs()
-	if len(blocks) == 0 {
-		return nil
-	}
-	guarded := view.ProtectedVMs()
-	for _, b := range blocks {
-		bound := slices.DeleteFunc(slices.Clone(vms), func(vm *fsm.VM) bool {
-			_, protected := guarded[vm.ID]
-			return protected || slices.ContainsFunc(view.ExemptionsOf(vm), func(e *fsm.Exemption) bool { return e.OpensAllOf(b) })
-		})
-		if len(bound) > 0 {
+	for _, b := range view.RestrictingAllVMs() {
+		if bound := view.BoundBy(b, vms); len(bound) > 0 {
 			all = append(all, Cause{b, bound})
 		}
 	}

@@ -100,15 +100,6 @@ func StartAfter(b *fsm.Block, ends ...time.Time) (start time.Time) {
 	return start
 }
 
-// Covers reports whether the prefix or the list of a block overlaps a prefix. Exceptions don't count.
-func Covers(view *fsm.View, b *fsm.Block, p netip.Prefix) bool {
-	if b.Target.List == "" {
-		return b.Target.Prefix.Overlaps(p)
-	}
-	_, content, _ := view.List(b.Target.List)
-	return content.Overlaps(p)
-}
-
 // upcoming collects the earliest start of each block.
 type upcoming struct {
 	view   *fsm.View
@@ -130,7 +121,7 @@ func (u *upcoming) addOn(t fsm.Target, vm *fsm.VM) {
 func (u *upcoming) addAt(p netip.Prefix, vm *fsm.VM) {
 	for _, b := range slices.AppendSeq(u.view.OpenOnAddresses(p), u.view.OpenOnLists()) {
 		at := StartFor(b, fsm.Target{Prefix: p})
-		if at.IsZero() || !Covers(u.view, b, p) {
+		if at.IsZero() || !u.view.NamesAddress(b, p) {
 			continue
 		}
 		if _, protected := u.view.Protecting(p); !protected {

@@ -62,10 +62,10 @@ func Waivers(view *fsm.View, e *fsm.Exemption, end time.Time) (all []Waiver) {
 		}
 	}
 	slices.SortStableFunc(all, func(a, b Waiver) int {
-		if order := compareEnds(a.Returns, b.Returns); order != 0 || a.Block.Kind.CutsOff() == b.Block.Kind.CutsOff() {
+		if order := compareEnds(a.Returns, b.Returns); order != 0 || a.Block.CutsOff() == b.Block.CutsOff() {
 			return order
 		}
-		if a.Block.Kind.CutsOff() { // an outage matters more than a limit
+		if a.Block.CutsOff() { // an outage matters more than a limit
 			return -1
 		}
 		return 1

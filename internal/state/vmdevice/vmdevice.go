@@ -41,7 +41,7 @@ func Bypass(devices []fsm.Device, b *fsm.Block) string {
 
 // carriesTrafficOf reports whether a proxy can carry traffic that a block is meant to stop. A VM can't open connections through a proxy.
 func carriesTrafficOf(d fsm.Device, b *fsm.Block) bool {
-	if b.Kind != fsm.Ports {
+	if len(b.Ports) == 0 {
 		return true
 	}
 	listen, err := Listening(d, b.Ports)

@@ -12,7 +12,6 @@ import (
 
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/feature/apps/internal/state"
-	"github.com/palisade/palisade/fsm"
 )
 
 // Limits for each front: what all containers of one app together may send to the internet through it.
@@ -120,7 +119,7 @@ func frontOf(c *state.Catalog, a *state.App, p *state.Placement) hostapi.Front {
 	}
 	if b := c.Stopped[a.Account]; b != nil {
 		f.Suspended = &hostapi.Suspension{}
-		if b.Kind == fsm.Redirect {
+		if b.ShowsPage() {
 			*f.Suspended = c.Pages[a.Account]
 		}
 		return f

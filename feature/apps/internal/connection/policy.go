@@ -21,7 +21,7 @@ func Policy(v *fsm.View, a *state.App, l state.Connection, now time.Time) (p sta
 		return p, until
 	}
 	for b := range v.ActiveOn(fsm.Target{Account: a.Account}) { // it stops the app even if the VM is protected
-		if b.Kind.CutsOff() {
+		if b.CutsOff() {
 			p.Apply(b)
 		}
 	}

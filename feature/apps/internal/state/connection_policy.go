@@ -25,14 +25,10 @@ func (p *ConnectionPolicy) Apply(b *fsm.Block) {
 	switch {
 	case b.CutsOff(): // TCP needs both directions
 		p.Ports = nil
-	case b.PublicOnly: // a link is private traffic
-	case b.Kind == fsm.Ports && b.Direction != fsm.Out:
-		p.Ports = slices.DeleteFunc(p.Ports, func(port uint16) bool {
-			return slices.ContainsFunc(b.Ports, func(r fsm.PortRange) bool {
-				return r.Protocol == syscall.IPPROTO_TCP && (r.Last == 0 || r.First <= port && port <= r.Last)
-			})
-		})
-	case b.Kind == fsm.Limit:
+	case b.SparesPrivateTraffic(): // a link is private traffic
+	case b.ClosesPorts() && b.ActsOn(fsm.In):
+		p.Ports = slices.DeleteFunc(p.Ports, func(port uint16) bool { return b.HasPort(syscall.IPPROTO_TCP, port) })
+	case b.LimitsRate():
 		for spared, r := range map[fsm.Direction]*fsm.Rate{fsm.Out: &p.In, fsm.In: &p.Out} {
 			if b.Direction != spared {
 				r.Bits, r.Packets = min(r.Bits, cmp.Or(b.Rate.Bits, r.Bits)), min(r.Packets, cmp.Or(b.Rate.Packets, r.Packets))

@@ -176,14 +176,14 @@ func (c *Catalog) readBlocks(v *fsm.View, account string) {
 	c.blocks[account] = slices.Collect(v.ActiveOn(fsm.Target{Account: account}))
 	for _, b := range c.blocks[account] {
 		switch {
-		case !b.Kind.CutsOff():
+		case !b.CutsOff():
 		case b.Direction == fsm.Out:
 			c.Silenced[account] = b
-		case c.Stopped[account] == nil || b.Kind != fsm.Redirect: // as for VMs, a page is shown only if no other block drops
+		case c.Stopped[account] == nil || !b.ShowsPage(): // as for VMs, a page is shown only if no other block drops
 			c.Stopped[account] = b
 		}
 	}
-	if b := c.Stopped[account]; b != nil && b.Kind == fsm.Redirect {
+	if b := c.Stopped[account]; b != nil && b.ShowsPage() {
 		c.Pages[account] = hostapi.Suspension(language.SuspensionFor(v, account, b.Reason))
 	}
 }

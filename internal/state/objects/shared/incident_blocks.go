@@ -50,7 +50,7 @@ func IsAgainst(b *fsm.Block, i *incident.Incident) bool {
 	// The default reason says nothing, so the direction decides.
 	unexplained := b.Reason == fsm.ReasonManual
 	if incident.KindOf(i.Kind).FromVM {
-		return b.Kind != fsm.Gate && (b.Reason == fsm.ReasonAbuse || unexplained && b.Direction != fsm.In)
+		return !b.Protects() && (b.Reason == fsm.ReasonAbuse || unexplained && b.Direction != fsm.In)
 	}
 	return b.Reason == fsm.ReasonAttack || unexplained && b.Direction != fsm.Out
 }
