@@ -14,7 +14,7 @@ import (
 func MissingBlock(view *fsm.View, b *fsm.Block, now time.Time, why string) Harm {
 	h := Harm{
 		Target: b.Target, Text: fmt.Sprintf("lacks block %s (%s, reason %s), %s", b.ID, b.Kind, b.Reason, why),
-		Missing: &Missing{Reason: b.Reason, Kind: b.Kind, NewOnly: b.NewOnly}, Until: b.EndsAt,
+		Missing: &Missing{Reason: b.Reason, Terms: &b.Terms, Kind: b.Kind, NewOnly: b.SparesReplies()}, Until: b.EndsAt,
 	}
 	if !b.ConfirmBy.IsZero() {
 		h.Until = b.ConfirmBy

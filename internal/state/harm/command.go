@@ -53,15 +53,15 @@ func addBlock(b *fsm.Block, start, end time.Time) string {
 	return line + portFlags(b.Ports) + timeFlag("at", start) + timeFlag("until", end)
 }
 
-func senderFlags(name string, peers *fsm.Senders) string {
-	if peers == nil {
+func senderFlags(name string, senders *fsm.Senders) string {
+	if senders == nil {
 		return ""
 	}
-	if peers.List != "" {
-		return " --" + name + "-list " + shellescape.Quote(peers.List)
+	if senders.List != "" {
+		return " --" + name + "-list " + shellescape.Quote(senders.List)
 	}
 	var flags strings.Builder
-	for _, p := range peers.Prefixes {
+	for _, p := range senders.Prefixes {
 		flags.WriteString(" --" + name + " " + fsm.Target{Prefix: p}.String())
 	}
 	return flags.String()

@@ -34,7 +34,9 @@ type Harm struct {
 
 // Missing describes a block that should exist.
 type Missing struct {
-	Reason   string    `json:"reason"`
+	Reason string     `json:"reason"`
+	Terms  *fsm.Terms `json:"terms,omitempty"` // nil in a record of 0.11.0 or earlier; see olddata.go
+	// Kind and NewOnly repeat two of the terms. They are all that such a record has, and all that 0.11.0 reads.
 	Kind     fsm.Kind  `json:"kind"`
 	NewOnly  bool      `json:"new_only,omitempty"`
 	StartsAt time.Time `json:"starts_at,omitzero"` // zero for at once
@@ -52,6 +54,10 @@ type Misdated struct {
 // id is the same on each node that finds the harm.
 func (h Harm) id() string {
 	h.Command, h.Until = "", time.Time{}
+	if h.Missing != nil { // a record without the terms is about the same harm, because the text names the block
+		h.Missing = new(*h.Missing)
+		h.Missing.Terms = nil
+	}
 	data, _ := json.Marshal(h) // plain data can always be encoded
 	sum := sha256.Sum256(data)
 	return "h" + hex.EncodeToString(sum[:5])

@@ -74,9 +74,15 @@ func (h Harm) replaced(view *fsm.View) bool {
 		partial := h.Target.Account != "" && b.Target != h.Target // it is on one of the account's VMs or addresses
 		brief := b.Incident != "" && !b.EndsAt.IsZero() && (h.Until.IsZero() || b.EndsAt.Before(h.Until))
 		late := b.State == fsm.BlockPending && b.StartsAt.After(h.Missing.StartsAt)
-		suffices := (b.Kind == h.Missing.Kind || b.Kind.CutsOff()) && (h.Missing.NewOnly || !b.NewOnly)
-		return b.Reason == h.Missing.Reason && suffices && !partial && !brief && !late
+		return b.Reason == h.Missing.Reason && h.Missing.coveredBy(b) && !partial && !brief && !late
 	})
+}
+
+func (m *Missing) coveredBy(b *fsm.Block) bool {
+	if m.Terms == nil {
+		return m.kindCoveredBy(b)
+	}
+	return b.Covers(m.Terms)
 }
 
 func (m *Misdated) unchanged(view *fsm.View) bool {
