@@ -41,8 +41,11 @@ func findUnbilled(view *fsm.View, now time.Time) (found []string) {
 	return found
 }
 
-// hasFullBlock reports whether a block on the VM or its account cuts it off, now or after a grace period.
+// hasFullBlock reports whether the blocks on the VM and its account cut it off in both directions, now or after a grace period.
 func hasFullBlock(view *fsm.View, vm *fsm.VM) bool {
 	blocks := slices.AppendSeq(slices.Collect(view.OpenOn(fsm.Target{VM: vm.ID})), view.OpenOn(fsm.Target{Account: vm.Owner}))
-	return slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return b.Kind != fsm.Limit && b.Kind != fsm.Ports && b.Kind != fsm.Gate })
+	cuts := func(d fsm.Direction) bool {
+		return slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return b.CutsOff() && b.ActsOn(d) })
+	}
+	return cuts(fsm.In) && cuts(fsm.Out)
 }
