@@ -92,8 +92,8 @@ func (c *comparison) blocks() {
 		}
 		l := Loss{Block: b, Agreed: b.State == fsm.BlockPending}
 		switch protection := c.guardOn(b.Target.Prefix.Overlaps); {
-		case !held(c.to, b):
-			l.ops = c.hold(b)
+		case !c.isRestored(b):
+			l.ops = c.carryOver(b)
 		case protection != "": // the restored state has the block, but does not enforce it on the protected part
 			l.What, l.Unkept = describe(b)+"; a part of it is "+protection, unguard
 		default:
@@ -110,21 +110,26 @@ func hasEnded(v *fsm.View, b *fsm.Block) bool {
 	return known && !undone && o.State.Over() && o.Target == b.Target && o.CreatedAt.Equal(b.CreatedAt)
 }
 
-// held reports whether the view has a block on the same target and for the same reason that starts no later, ends no sooner, and has the
-// same effect or drops all packets. No other block replaces a block on all VMs, because each has its own exceptions.
-func held(v *fsm.View, b *fsm.Block) bool {
+// isRestored reports whether the restored state has a block that stands in for b. A stricter one does not if it has been lifted since the
+// backup: staff are asked to lift it again, and nothing would be left.
+func (c *comparison) isRestored(b *fsm.Block) bool {
+	return slices.ContainsFunc(standIns(c.to, b), func(o *fsm.Block) bool { return fsm.SameTerms(o.Terms, b.Terms) || !hasEnded(c.from, o) })
+}
+
+// standIns returns the view's blocks on the same target and for the same reason that start no later than b, end no sooner, and stop all
+// that it stops. No other block replaces a block on all VMs, because each has its own exceptions.
+func standIns(v *fsm.View, b *fsm.Block) (found []*fsm.Block) {
 	for o := range v.OpenOn(b.Target) {
 		sparesMore := slices.ContainsFunc(o.Exceptions(), func(e fsm.BlockException) bool { return !b.Excepts(e.Target) })
 		endsSooner := o.Holder != nil && (b.Holder == nil || *o.Holder != *b.Holder)
 		if b.Target.AllVMs && o.ID != b.ID || sparesMore || endsSooner {
 			continue
 		}
-		if o.Reason == b.Reason && begins(o, b) && lasts(o, b) &&
-			(fsm.SameTerms(o.Terms, b.Terms) || o.Kind == fsm.Drop && o.Direction == fsm.Both) {
-			return true
+		if o.Reason == b.Reason && begins(o, b) && lasts(o, b) && o.Covers(&b.Terms) {
+			found = append(found, o)
 		}
 	}
-	return false
+	return found
 }
 
 // begins reports whether block o is in force, or starts no later than b.
@@ -153,8 +158,8 @@ func end(b *fsm.Block) time.Time {
 	return b.EndsAt
 }
 
-// hold returns the ops that carry over a block of the old state, and its VM if the restored state does not have that.
-func (c *comparison) hold(b *fsm.Block) (ops []fsm.Op) {
+// carryOver returns the ops that carry over a block of the old state, and its VM if the restored state does not have that.
+func (c *comparison) carryOver(b *fsm.Block) (ops []fsm.Op) {
 	if vm, known := c.from.VM(b.Target.Receiver().VM); known {
 		if _, has := c.to.VM(vm.ID); !has {
 			ops = c.declare(vm)
@@ -213,7 +218,7 @@ func (r Return) String() string {
 func Returns(from, to *fsm.View) []Return {
 	var out []Return
 	for b := range to.Blocks("") {
-		if !b.State.Over() && !held(from, b) && hasEnded(from, b) {
+		if !b.State.Over() && len(standIns(from, b)) == 0 && hasEnded(from, b) {
 			out = append(out, Return{Block: b})
 		}
 	}

@@ -191,15 +191,18 @@ func TestALimitOfPublicTrafficDoesNotReplaceOneOfAllTraffic(t *testing.T) {
 	}
 }
 
-func TestABlockOfNewConnectionsIsCarriedOverAndReplacesNoOther(t *testing.T) {
-	with := func(newOnly bool) *fsm.View {
-		return newLog(t, fsm.BeginList{Upload: "u", Name: "feed"}, fsm.CommitList{Upload: "u"},
-			fsm.AddBlock{Target: fsm.Target{List: "feed"}, Terms: fsm.Terms{Direction: fsm.Out, NewOnly: newOnly}}).view()
-	}
-	for _, newOnly := range []bool{false, true} {
-		losses := Losses(with(newOnly), with(!newOnly))
-		if len(losses) != 1 || losses[0].ops[0].(fsm.AddBlock).NewOnly != newOnly {
-			t.Errorf("new only %t: losses %+v", newOnly, losses)
+// TestABlockThatHasReplacedAnotherIsCarriedOver: that is also so if the backup's block is stricter, since staff will lift that again.
+func TestABlockThatHasReplacedAnotherIsCarriedOver(t *testing.T) {
+	onList := func(terms fsm.Terms) fsm.Op { return fsm.AddBlock{Target: fsm.Target{List: "feed"}, Terms: terms} }
+	full, newOnly := fsm.Terms{Direction: fsm.Both}, fsm.Terms{Direction: fsm.Out, NewOnly: true}
+	for _, c := range []struct{ before, after fsm.Terms }{{full, newOnly}, {newOnly, full}} {
+		log := newLog(t, fsm.BeginList{Upload: "u", Name: "feed"}, fsm.CommitList{Upload: "u"}, onList(c.before))
+		backup := log.view()
+		log.do(fsm.LiftBlock{ID: "b1"})
+		log.do(onList(c.after))
+		losses := Losses(log.view(), backup)
+		if len(losses) != 1 || losses[0].ops[0].(fsm.AddBlock).NewOnly != c.after.NewOnly {
+			t.Errorf("%+v: losses %+v", c, losses)
 		}
 	}
 }

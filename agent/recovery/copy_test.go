@@ -12,7 +12,7 @@ func TestACopyOfABlockHasAllFields(t *testing.T) {
 	state.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format}})
 	c := comparison{from: state.View(), to: state.View()}
 	fsmtest.CheckBlockCopy(t, func(b *fsm.Block) fsm.AddBlock {
-		op, _ := c.hold(b)[0].(fsm.AddBlock)
+		op, _ := c.carryOver(b)[0].(fsm.AddBlock)
 		return op
 	})
 }

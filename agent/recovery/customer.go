@@ -160,7 +160,7 @@ func (c *comparison) object(old, restored *record) {
 	}
 	if b, known := c.from.Block(r.owner.Block); known {
 		_, inBackup := c.to.Block(b.ID)
-		if old != nil && !held(c.to, b) {
+		if old != nil && !c.isRestored(b) {
 			c.add(Loss{What: r.title() + " depends on that block being kept", Agreed: true, ops: c.register(r.owner.VM),
 				dependent: &dependent{record: *old, rename: inBackup}}, false)
 		}

@@ -10,6 +10,6 @@ func TestWhichFormsStandInForWhich(t *testing.T) {
 	fsmtest.Golden(t, "stands_in", fsmtest.PairTable(t, func(restored, current fsmtest.Form) bool {
 		s := fsmtest.NewForForms(t)
 		s.Apply(restored.Add)
-		return held(s.View(), current.Block)
+		return len(standIns(s.View(), current.Block)) > 0
 	}))
 }

@@ -15,37 +15,27 @@ type auditRecord struct {
 
 // auditObject is a block or an exemption, as the audit log has it.
 type auditObject struct {
-	ID           string
-	Target       auditTarget
-	Kind         fsm.Kind
-	Direction    fsm.Direction
-	Reason, Note string
-	Actor        string
-	State        fsm.BlockState
-	Rate         struct {
-		Bits    uint64 `json:"bits_per_second"`
-		Packets uint64 `json:"packets_per_second"`
-	}
-	Ports        auditPorts
-	RedirectTo   netip.AddrPort `json:"redirect_to"`
-	PublicOnly   bool           `json:"public_only"`
-	NewOnly      bool           `json:"new_only"`
-	ExceptFrom   *fsm.Senders   `json:"except_from"`
-	CreatedAt    time.Time      `json:"created_at"`
-	StartsAt     time.Time      `json:"starts_at"`
-	EndsAt       time.Time      `json:"ends_at"`
-	ConfirmBy    time.Time      `json:"confirm_by"`
-	MailCustomer string         `json:"mail_customer"`
-	Holder       *struct{}
-	Override     *struct{}
+	ID               string
+	Target           auditTarget
+	fsm.AuditedTerms // its From is hidden by the field below
+	Reason, Note     string
+	Actor            string
+	State            fsm.BlockState
+	CreatedAt        time.Time `json:"created_at"`
+	StartsAt         time.Time `json:"starts_at"`
+	EndsAt           time.Time `json:"ends_at"`
+	ConfirmBy        time.Time `json:"confirm_by"`
+	MailCustomer     string    `json:"mail_customer"`
+	Holder           *struct{}
+	Override         *struct{}
 
 	Subject auditTarget
-	// From is the cause of an exemption, or the peers of a block.
+	// From is the cause of an exemption, or the senders of a filter.
 	From struct {
 		fsm.Senders
 		Reason, Incident, Author, Block string
 		On                              auditTarget
-		Ports                           auditPorts
+		Ports                           fsm.AuditedPorts
 		Direction                       fsm.Direction
 		Rate                            uint64
 		Remote                          netip.Prefix
@@ -67,31 +57,15 @@ type auditTarget struct {
 	ToAccount string `json:"to_account"`
 }
 
-type auditPorts []struct {
-	Protocol uint8
-	First    uint16 `json:"from"`
-	Last     uint16 `json:"to"`
-}
-
-func (ports auditPorts) ranges() (out []fsm.PortRange) {
-	for _, p := range ports {
-		out = append(out, fsm.PortRange(p))
-	}
-	return out
-}
-
 // block returns the block. Of its Holder and its Override, only their presence is kept.
 func (o *auditObject) block() *fsm.Block {
 	b := &fsm.Block{
 		ID: o.ID, Target: fsm.Target(o.Target), Reason: o.Reason, Note: o.Note, Actor: o.Actor, State: o.State,
 		CreatedAt: o.CreatedAt, StartsAt: o.StartsAt, EndsAt: o.EndsAt, ConfirmBy: o.ConfirmBy, MailCustomer: o.MailCustomer,
-		Terms: fsm.Terms{
-			Kind: o.Kind, Direction: o.Direction, Rate: fsm.Rate(o.Rate), Ports: o.Ports.ranges(), RedirectTo: o.RedirectTo,
-			PublicOnly: o.PublicOnly, NewOnly: o.NewOnly, ExceptFrom: o.ExceptFrom,
-		},
+		Terms: o.Terms(),
 	}
-	if peers := o.From.Senders; peers.List != "" || len(peers.Prefixes) > 0 {
-		b.From = &peers
+	if senders := o.From.Senders; senders.List != "" || len(senders.Prefixes) > 0 {
+		b.From = &senders
 	}
 	if o.Holder != nil {
 		b.Holder = &fsm.Holder{}
@@ -108,7 +82,7 @@ func (o *auditObject) exemption() *fsm.Exemption {
 		ID: o.ID, Subject: fsm.Target(o.Subject), CreatedAt: o.CreatedAt, EndsAt: o.EndsAt, Block: o.Block, Excluded: o.Excluded,
 		WhileBlocked: o.WhileBlocked, NewBlocksOnly: o.NewBlocksOnly,
 		From: fsm.Cause{
-			Reason: c.Reason, Incident: c.Incident, Author: c.Author, Block: c.Block, On: fsm.Target(c.On), Ports: c.Ports.ranges(),
+			Reason: c.Reason, Incident: c.Incident, Author: c.Author, Block: c.Block, On: fsm.Target(c.On), Ports: c.Ports.Ranges(),
 			Direction: c.Direction, Rate: c.Rate, Remote: c.Remote,
 		},
 	}
