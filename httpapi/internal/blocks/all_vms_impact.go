@@ -44,12 +44,7 @@ func allVMsImpact(v *fsm.View, b *fsm.Block, duplicates []*fsm.Block) *wire.Impa
 // duplicatesOf returns the other active blocks on all VMs that stop everything that b stops.
 func duplicatesOf(v *fsm.View, b *fsm.Block) (found []*fsm.Block) {
 	for other := range v.ActiveOn(b.Target) {
-		scope := fsm.Cause{Ports: other.Ports, Direction: other.Direction}
-		asStrict := other.Kind == b.Kind && other.Rate == b.Rate && (b.PublicOnly || !other.PublicOnly)
-		if b.IsFilter() || other.IsFilter() {
-			asStrict = fsm.SameTerms(other.Terms, b.Terms)
-		}
-		if other.ID != b.ID && asStrict && scope.Opens(b.Direction, b.Ports...) {
+		if other.ID != b.ID && other.Covers(&b.Terms) {
 			found = append(found, other)
 		}
 	}

@@ -88,12 +88,7 @@ func outlasting(ctx context.Context, v *fsm.View, b *fsm.Block) (others []wire.O
 	}
 	for _, other := range candidates {
 		longer := b.State == fsm.BlockPending || other.EndsAt.IsZero() || other.EndsAt.After(b.EndsAt)
-		covers := other.Kind.CutsOff() || other.Kind == b.Kind && slices.Equal(other.Ports, b.Ports)
-		covers = covers && (b.NewOnly || !other.NewOnly)
-		if b.IsFilter() || other.IsFilter() {
-			covers = fsm.SameTerms(other.Terms, b.Terms)
-		}
-		if other.ID != b.ID && longer && covers && api.CallerMayRead(ctx, other) && len(others) < limit {
+		if other.ID != b.ID && longer && other.Covers(&b.Terms) && api.CallerMayRead(ctx, other) && len(others) < limit {
 			others = append(others, wire.OtherBlock{Block: other.ID, Reason: other.Reason, EndsAt: other.EndsAt})
 		}
 	}
