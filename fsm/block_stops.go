@@ -46,8 +46,8 @@ func (v *View) Stopping(subject Target) (stops []Stop) {
 			addresses = append(addresses, vm.AllAddresses()...)
 		}
 	} else if !single {
-		add(RoleTarget, v.activeWithin(subject.Prefix))
 		vms = slices.Collect(v.VMsWithin(subject.Prefix))
+		add(RoleTarget, v.activeWithin(subject.Prefix, vms))
 	}
 	add(RoleAnyVM, slices.DeleteFunc(v.RestrictingAllVMs(), func(b *Block) bool {
 		return b.State != BlockActive || len(v.BoundBy(b, vms)) == 0
@@ -57,10 +57,14 @@ func (v *View) Stopping(subject Target) (stops []Stop) {
 	return stops
 }
 
-// activeWithin returns the active blocks on prefixes and lists that apply to a part of a network.
-func (v *View) activeWithin(network netip.Prefix) []*Block {
+// activeWithin returns the active blocks that apply to a part of a network, or to one of its VMs.
+func (v *View) activeWithin(network netip.Prefix, vms []*VM) []*Block {
 	blocks := slices.AppendSeq(v.OpenOnAddresses(network), table.Under(&v.active, listBlocksKey()))
-	return byCreation(slices.DeleteFunc(blocks, func(b *Block) bool { return b.State != BlockActive || !v.reaches(b, network) }))
+	blocks = slices.DeleteFunc(blocks, func(b *Block) bool { return b.State != BlockActive || !v.reaches(b, network) })
+	for _, vm := range vms {
+		v.activeOnVM(vm, func(b *Block) bool { blocks = append(blocks, b); return true })
+	}
+	return byCreation(blocks)
 }
 
 // BoundBy returns those of the VMs that are neither protected nor exempt from a block that restricts all VMs.

@@ -39,7 +39,7 @@ func TestFieldsOfABlock(t *testing.T) {
 	start := time.Now().Add(time.Hour).UTC().Truncate(time.Second)
 	cases := map[string]struct{ body, want string }{
 		"limit": {`{"target":{"account":"acct-42"},"kind":"limit","direction":"out","rate":{"bits_per_second":10000000}}`,
-			`"target":{"account":"acct-42"},"reason":"manual","note":"","actor":"token:root","kind":"limit","direction":"out","rate":{"bits_per_second":10000000},"state":"active"`},
+			`"target":{"account":"acct-42"},"reason":"manual","note":"","actor":"token:root","kind":"limit","direction":"out","rate":{"bits_per_second":10000000},"shape":"limit","state":"active"`},
 		"packets": {`{"target":{"vm":"web"},"kind":"limit","rate":{"packets_per_second":5000}}`, `"rate":{"packets_per_second":5000}`},
 		"name":    {`{"target":{"vm":"web"}}`, `"target":{"vm":"vm-1"},"vm_name":"web"`},
 		"ports, both forms": {`{"target":{"vm":"web"},"kind":"ports","ports":["udp/1000-2000",{"protocol":"tcp","from":25},"icmp",{"protocol":"47"}]}`,

@@ -230,11 +230,11 @@ func TestWhatIsStoppedOfAVM(t *testing.T) {
 func TestWhatIsStoppedOfAVMInFields(t *testing.T) {
 	addresses := []string{"203.0.113.7", "203.0.113.8", "203.0.113.9", "203.0.113.10", "2001:db8::7"}
 	for body, want := range map[string]string{
-		`{"target":{"vm":"web"},"kind":"ports","ports":["tcp/25"],"direction":"out"}`: `{"kind":"ports","direction":"out","ports":[{"protocol":"tcp","from":25,"to":25}]}`,
-		`{"target":{"vm":"web"},"kind":"limit","rate":{"bits_per_second":10000000}}`:  `{"kind":"limit","direction":"both","rate":{"bits_per_second":10000000}}`,
-		`{"target":{"prefix":"203.0.113.0/24"},"direction":"in"}`:                     `{"kind":"drop","direction":"in","family":"ipv4"}`,
-		`{"target":{"prefix":"203.0.113.7"}}`:                                         `{"kind":"drop","direction":"both","addresses":["203.0.113.7"]}`,
-		`{"target":{"vm":"other"}}`:                                                   `{"kind":"drop","direction":"both","addresses":["203.0.113.7","203.0.113.8","203.0.113.9"],"more_addresses":1}`,
+		`{"target":{"vm":"web"},"kind":"ports","ports":["tcp/25"],"direction":"out"}`: `{"shape":"ports","kind":"ports","direction":"out","ports":[{"protocol":"tcp","from":25,"to":25}]}`,
+		`{"target":{"vm":"web"},"kind":"limit","rate":{"bits_per_second":10000000}}`:  `{"shape":"limit","kind":"limit","direction":"both","rate":{"bits_per_second":10000000}}`,
+		`{"target":{"prefix":"203.0.113.0/24"},"direction":"in"}`:                     `{"shape":"drop","kind":"drop","direction":"in","family":"ipv4"}`,
+		`{"target":{"prefix":"203.0.113.7"}}`:                                         `{"shape":"drop","kind":"drop","direction":"both","addresses":["203.0.113.7"]}`,
+		`{"target":{"vm":"other"}}`:                                                   `{"shape":"drop","kind":"drop","direction":"both","addresses":["203.0.113.7","203.0.113.8","203.0.113.9"],"more_addresses":1}`,
 	} {
 		f := newFleet(t)
 		f.Apply(fsm.Batch{Ops: slices.Concat(onNode("web", "n1", "52:54:00:00:00:01", "a", append(addresses, "203.0.113.11")...),

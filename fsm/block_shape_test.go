@@ -1,0 +1,93 @@
+package fsm_test
+
+import (
+	"fmt"
+	"net/netip"
+	"slices"
+	"strings"
+	"testing"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
+)
+
+func TestTheSampleFormsHaveEveryShape(t *testing.T) {
+	sampled := map[fsm.Shape]bool{}
+	for _, f := range fsmtest.Forms(t) {
+		sampled[f.Block.Shape()] = true
+		if request := f.Add.Shape(); request != f.Block.Shape() || !f.Add.Covers(&f.Block.Terms) || !f.Block.Covers(&f.Add.Terms) {
+			t.Errorf("%v: the request, of shape %s, is not the same as its block", f, request)
+		}
+	}
+	for _, shape := range fsm.Shapes() {
+		if !sampled[shape] {
+			t.Errorf("fsmtest.Forms has no sample of the shape %s", shape)
+		}
+		delete(sampled, shape)
+	}
+	if len(sampled) > 0 {
+		t.Errorf("Shapes lacks %v", sampled)
+	}
+}
+
+func TestWhatEachFormSaysOfItself(t *testing.T) {
+	var out strings.Builder
+	enforcers := []string{"core", "all VMs", "metering", "gate", "filters"}
+	for _, f := range fsmtest.Forms(t) {
+		b := f.Block
+		var answers []string
+		for _, a := range []struct {
+			name string
+			yes  bool
+		}{
+			{"in", b.ActsOn(fsm.In)}, {"out", b.ActsOn(fsm.Out)}, {"cuts off", b.CutsOff()}, {"page", b.ShowsPage()},
+			{"closes ports", b.ClosesPorts()}, {"limits", b.LimitsRate()}, {"gate", b.IsGate()}, {"spares private", b.SparesPrivateTraffic()},
+			{"spares replies", b.SparesReplies()}, {"filter", b.IsFilter()}, {"keeps out", b.KeepsOutSenders()}, {"protects", b.Protects()},
+		} {
+			if a.yes {
+				answers = append(answers, a.name)
+			}
+		}
+		fmt.Fprintf(&out, "%-30s| %-14s | %-8s | %s\n", f, b.Shape(), enforcers[b.Enforcer()], strings.Join(answers, ", "))
+	}
+	fsmtest.Golden(t, "shapes", out.String())
+}
+
+func TestCoversAndOverlapsOfEveryForm(t *testing.T) {
+	fsmtest.Golden(t, "covers", fsmtest.PairTable(t, func(a, b fsmtest.Form) bool { return a.Block.Covers(&b.Block.Terms) }))
+	fsmtest.Golden(t, "overlaps", fsmtest.PairTable(t, func(a, b fsmtest.Form) bool { return a.Block.Overlaps(&b.Block.Terms) }))
+}
+
+func TestAdjacentRangesCoverTogether(t *testing.T) {
+	ports := func(ranges ...fsm.PortRange) *fsm.Terms { return &fsm.Terms{Kind: fsm.Ports, Ports: ranges} }
+	tcp := func(first, last uint16) fsm.PortRange { return fsm.PortRange{Protocol: 6, First: first, Last: last} }
+	if !ports(tcp(1, 100), tcp(101, 65535)).Covers(ports(tcp(50, 65535))) || ports(tcp(1, 100), tcp(102, 200)).Covers(ports(tcp(50, 150))) {
+		t.Error("want ranges to cover together exactly if they leave no gap")
+	}
+}
+
+func TestStoppingFindsEveryFormInItsRole(t *testing.T) {
+	address := func(text string) fsm.Target { return fsm.Target{Prefix: netip.MustParsePrefix(text)} }
+	roles := []string{"target", "any VM", "receiver", "sender"}
+	var out strings.Builder
+	for _, f := range fsmtest.Forms(t) {
+		s := fsmtest.NewForForms(t)
+		id := s.Apply(f.Add).Block.ID
+		var found []string
+		subjects := []fsm.Target{
+			{VM: fsmtest.FormVM}, {Account: fsmtest.FormAccount}, address(fsmtest.FormAddress + "/32"), address("203.0.113.0/24"),
+			address("198.51.100.7/32"), address("198.51.0.0/16"), address("192.0.2.1/32"),
+		}
+		for _, subject := range subjects {
+			for _, stop := range s.View().Stopping(subject) {
+				found = append(found, subject.String()+" as "+roles[stop.Role])
+			}
+		}
+		fmt.Fprintf(&out, "%-30s| %s\n", f, strings.Join(found, ", "))
+		s.Apply(fsm.LiftBlock{ID: id})
+		if slices.ContainsFunc(subjects, func(subject fsm.Target) bool { return len(s.View().Stopping(subject)) > 0 }) {
+			t.Errorf("%v still stops something after its lift", f)
+		}
+	}
+	fsmtest.Golden(t, "stopping", out.String())
+}
