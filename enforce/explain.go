@@ -8,8 +8,6 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/state/addrscope"
-	"github.com/palisade/palisade/internal/state/gateallow"
 )
 
 const (
@@ -36,10 +34,10 @@ func Explain(v *fsm.View, l Local, p fsm.Packet) fsm.Explanation {
 	if p.Dst.IsValid() {
 		e.end(p.Dst.Unmap(), fsm.In)
 	}
-	slices.SortStableFunc(e.holds, func(a, b explained) int { return cmp.Compare(a.rank, b.rank) })
+	slices.SortStableFunc(e.blocks, func(a, b explained) int { return cmp.Compare(a.rank, b.rank) })
 	out := fsm.Explanation{Verdict: fsm.VerdictPass, Why: "no block applies to it", Guards: e.exempt}
-	for i, h := range e.holds {
-		if out.Verdict == fsm.VerdictPass && h.mayBeReply {
+	for i, h := range e.blocks {
+		if out.Verdict == fsm.VerdictPass && h.match == fsm.PossibleReply {
 			out.Why = fmt.Sprintf("block %s on %s stops only new connections, and this may be a reply", h.Block, h.target)
 		}
 		if i == 0 && h.Treats {
@@ -52,6 +50,10 @@ func Explain(v *fsm.View, l Local, p fsm.Packet) fsm.Explanation {
 			}
 		}
 		out.Holds = append(out.Holds, h.ExplainedBlock)
+	}
+	getsThrough := out.Verdict == fsm.VerdictPass || out.Verdict == fsm.VerdictLimit
+	if i := slices.IndexFunc(e.blocks, func(h explained) bool { return h.match == fsm.DependsOnSender }); i >= 0 && getsThrough {
+		out.Verdict, out.Why = fsm.VerdictUnknown, "it depends on the sender, because of filter "+e.blocks[i].Block
 	}
 	if out.Verdict != fsm.VerdictPass {
 		return out
@@ -73,20 +75,17 @@ type explainer struct {
 	// byInterface is set if the block that is being examined matches only the interfaces of a guest, and not the address of that end.
 	byInterface bool
 	only        guestAddress // that guest, if other machines may have its address
-	holds       []explained
+	blocks      []explained
 	exempt      []string
 }
 
 // explained is a block and its effect on the packet.
 type explained struct {
 	fsm.ExplainedBlock
-	target  fsm.Target
-	verdict fsm.Verdict
-	why     string
-	rank    int          // place of its rule in the kernel; the first rule decides
-	only    guestAddress // set if the effect is only true of this guest
-
-	mayBeReply bool // the block has NewOnly, and lets the packet pass as a possible reply
+	effect
+	target fsm.Target
+	only   guestAddress // set if the effect is only true of this guest
+	match  fsm.Match
 }
 
 // guestAddress is an address as one guest has it.
@@ -98,7 +97,7 @@ type guestAddress struct {
 // freeTwin reports whether another guest on this node has the same address, and no block.
 func (e *explainer) freeTwin(of guestAddress) bool {
 	for vm := range e.vmsAt(netip.PrefixFrom(of.addr, of.addr.BitLen())) {
-		if _, here := e.local.NICs.Lookup(vm.ID); here && vm.ID != of.vm && !e.heldVM(vm) {
+		if _, here := e.local.NICs.Lookup(vm.ID); here && vm.ID != of.vm && !e.isBlocked(vm) {
 			return true
 		}
 	}
@@ -171,7 +170,7 @@ func (e *explainer) end(addr netip.Addr, d fsm.Direction) {
 func (e *explainer) ofVM(vm *fsm.VM, addr netip.Addr, d fsm.Direction) {
 	single := netip.PrefixFrom(addr, addr.BitLen())
 	if note, ok := e.guards.vms[vm.ID]; ok {
-		if e.heldVM(vm) {
+		if e.isBlocked(vm) {
 			e.say("VM " + vm.ID + ": " + cmp.Or(note, "guard"))
 		}
 		return
@@ -194,7 +193,7 @@ func (e *explainer) ofVM(vm *fsm.VM, addr netip.Addr, d fsm.Direction) {
 		if !exclusive {
 			e.only = guestAddress{vm.ID, addr}
 		}
-		if (here || !e.guarded && !counts && !e.byInterface) && (!b.PublicOnly || e.filtered(vm)) {
+		if (here || !e.guarded && !counts && !e.byInterface) && (!b.SparesPrivateTraffic() || e.filtered(vm)) {
 			e.add(b, d, addr.String()+" of VM "+vm.ID)
 		}
 	}
@@ -271,7 +270,7 @@ func (e *explainer) onVM(vm *fsm.VM) iter.Seq[*fsm.Block] {
 	}
 }
 
-func (e *explainer) heldVM(vm *fsm.VM) bool {
+func (e *explainer) isBlocked(vm *fsm.VM) bool {
 	for b := range e.onVM(vm) {
 		if e.local.inForce(b) {
 			return true
@@ -288,115 +287,6 @@ func (e *explainer) links(vm *fsm.VM) (here, known bool) {
 	}
 	known = here || slices.ContainsFunc(vm.NICs, func(n fsm.NIC) bool { return byMAC(n) || fsm.FixedTap(n.Tap) })
 	return here, known
-}
-
-// The ranks of effects, the strictest first.
-const (
-	rankDrop = iota
-	rankNew  // new connections from a list
-	rankPorts
-	rankReject
-	rankSilence  // what a redirected target sends
-	rankRedirect // a visitor's request
-	rankUnasked  // all other packets to a redirected target
-	rankLimit
-	rankIdle // a block that does not apply to the packet, for example on other ports
-)
-
-// add records a block on one end of the packet. The direction is seen from that end.
-func (e *explainer) add(b *fsm.Block, d fsm.Direction, by string) {
-	if !e.local.inForce(b) || b.Direction == fsm.In && d == fsm.Out || b.Direction == fsm.Out && d == fsm.In {
-		return
-	}
-	if slices.ContainsFunc(e.holds, func(h explained) bool { return h.Block == b.ID && h.Direction == d }) {
-		return
-	}
-	kind := e.local.kindOf(b)
-	if b.Target.List != "" {
-		kind = fsm.Drop
-	}
-	h := explained{
-		ExplainedBlock: fsm.ExplainedBlock{
-			Block: b.ID, Kind: kind, Direction: d, By: by, Treats: true, Started: b.State == fsm.BlockPending, Since: b.Since(),
-		},
-		target: b.Target, only: e.only,
-	}
-	if h.Started {
-		h.Since = b.StartsAt
-	}
-	answered := e.packet.Protocol == protocolTCP && !e.guarded && !e.byInterface && (!b.Target.Prefix.IsValid() || e.visited())
-	switch {
-	case b.PublicOnly && !addrscope.New(e.view.Networks()).Public(e.packet.Src.Unmap(), e.packet.Dst.Unmap(), d):
-		h.rank, h.Treats = rankIdle, false
-		e.say("private traffic: block " + b.ID + " applies only to public traffic")
-	case b.NewOnly && passesAsReply(e.packet):
-		h.rank, h.Treats, h.mayBeReply = rankIdle, false, true
-	case b.NewOnly && e.packet.Reply:
-		h.rank, h.verdict, h.why = rankNew, fsm.VerdictDrop, "replies of this protocol or to this port are dropped like new connections"
-	case b.NewOnly:
-		h.rank, h.verdict, h.why = rankNew, fsm.VerdictDrop, "new connections are dropped; replies pass, and so does UDP to ports from 1024"
-	case kind != fsm.Drop && e.muted && d == fsm.Out:
-		h.Kind, h.rank, h.verdict, h.why = fsm.Drop, rankDrop, fsm.VerdictDrop,
-			"everything that the VM sends is dropped, because nothing less can be enforced on its network (openvswitch-userspace)"
-	case e.device && (kind == fsm.Reject || kind == fsm.Redirect):
-		h.Kind, h.rank, h.verdict, h.why = fsm.Drop, rankDrop, fsm.VerdictDrop,
-			"everything is dropped, because this node can't send answers on macvtap or Open vSwitch"
-	case kind == fsm.Drop && b.Kind != fsm.Drop:
-		h.rank, h.verdict, h.why = rankDrop, fsm.VerdictDrop, fmt.Sprintf("everything is dropped, because this node can't %s", b.Kind)
-	case kind == fsm.Drop:
-		h.rank, h.verdict, h.why = rankDrop, fsm.VerdictDrop, "everything is dropped"
-	case kind == fsm.Ports && e.toPorts(b) && (e.packet.Protocol == protocolICMP || e.packet.Protocol == protocolICMPv6):
-		h.rank, h.verdict, h.why = rankPorts, fsm.VerdictDrop, `ICMP is dropped, except "too big" and neighbour discovery`
-	case kind == fsm.Ports && e.toPorts(b):
-		h.rank, h.verdict, h.why = rankPorts, fsm.VerdictDrop, "packets to this port are dropped"
-	case kind == fsm.Ports:
-		h.rank, h.Treats = rankIdle, false
-	case kind == fsm.Gate && d == fsm.Out:
-		h.rank, h.Treats = rankIdle, false
-	case kind == fsm.Gate && gateallow.Passes(e.view, e.packet.Src):
-		h.rank, h.Treats = rankIdle, false
-		e.say("protected and exempted sources pass gate " + b.ID)
-	case kind == fsm.Gate:
-		h.rank, h.verdict, h.why = rankLimit, fsm.VerdictLimit, "connections that the VM has answered pass, new ones up to a rate"
-	case kind == fsm.Reject:
-		h.rank, h.verdict, h.why = rankReject, fsm.VerdictReject, "everything is answered with a reset or ICMP"
-	case kind == fsm.Redirect && isDHCP(e.packet, d):
-		h.rank, h.Treats = rankIdle, false
-	case kind == fsm.Redirect && d == fsm.Out:
-		h.rank, h.verdict, h.why = rankSilence, fsm.VerdictDrop, "packets from a redirected target are dropped"
-	case kind == fsm.Redirect && answered && e.packet.DstPort == portHTTP:
-		h.rank, h.verdict, h.why = rankRedirect, fsm.VerdictRedirect, "HTTP requests are answered by the node"
-	case kind == fsm.Redirect && answered && e.packet.DstPort == portHTTPS:
-		h.rank, h.verdict, h.why = rankRedirect, fsm.VerdictReject, "HTTPS connections are refused at once"
-	case kind == fsm.Redirect && e.byInterface:
-		h.rank, h.verdict, h.why = rankUnasked, fsm.VerdictDrop, "packets to a redirected target are dropped, and this address has no page"
-	case kind == fsm.Redirect:
-		h.rank, h.verdict, h.why = rankUnasked, fsm.VerdictDrop, "packets to a redirected target are dropped, except HTTP requests"
-	default:
-		h.rank, h.verdict, h.why = rankLimit, fsm.VerdictLimit, "packets above the rate are dropped"
-	}
-	e.holds = append(e.holds, h)
-}
-
-// isDHCP reports whether a packet is one that a redirected target needs to keep its address: its broadcast or multicast to DHCP servers, or
-// their answer.
-func isDHCP(p fsm.Packet, d fsm.Direction) bool {
-	ports := [2]uint16{p.SrcPort, p.DstPort}
-	switch {
-	case p.Protocol != protocolUDP:
-		return false
-	case d == fsm.In:
-		return ports == [2]uint16{67, 68} || ports == [2]uint16{547, 546}
-	}
-	return ports == [2]uint16{68, 67} && p.Dst == netip.MustParseAddr("255.255.255.255") ||
-		ports == [2]uint16{546, 547} && p.Dst == netip.MustParseAddr("ff02::1:2")
-}
-
-func (e *explainer) toPorts(b *fsm.Block) bool {
-	return slices.ContainsFunc(b.Ports, func(r fsm.PortRange) bool {
-		whole := r.First == 0 && r.Last == 0
-		return r.Protocol == e.packet.Protocol && (whole || r.First <= e.packet.DstPort && e.packet.DstPort <= r.Last)
-	})
 }
 
 func (e *explainer) say(guard string) {

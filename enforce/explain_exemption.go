@@ -24,7 +24,7 @@ func (e *explainer) sayExemptions(single netip.Prefix, d fsm.Direction) {
 		}
 	}
 	for _, b := range blocks {
-		if b.Override == nil || b.Direction != fsm.Both && b.Direction != d || b.Kind == fsm.Ports && !e.toPorts(b) {
+		if b.Override == nil || b.Direction != fsm.Both && b.Direction != d || len(b.Ports) > 0 && !b.HasPort(e.packet.Protocol, e.packet.DstPort) {
 			continue
 		}
 		if x := e.view.Exempting(b); x != nil && !e.local.inForce(b) {

@@ -28,7 +28,7 @@ func (e *explainer) whyEndUnknown(addr netip.Addr, d fsm.Direction) string {
 		if !known || hasAddress(vm, nics) {
 			continue
 		}
-		if block := e.blockIfHeld(vm, addr, d); block != "" {
+		if block := e.blockIfHolder(vm, addr, d); block != "" {
 			candidates = append(candidates, "VM "+id+" with block "+block)
 		}
 	}
@@ -57,14 +57,14 @@ func hasAddress(vm *fsm.VM, nics []fsm.NIC) bool {
 		slices.ContainsFunc(nics, func(n fsm.NIC) bool { return slices.ContainsFunc(n.Addresses, netip.Addr.IsGlobalUnicast) })
 }
 
-// blockIfHeld returns a block that would act on the packet at a VM's interfaces if the VM had the address at one end, or "".
-func (e *explainer) blockIfHeld(vm *fsm.VM, addr netip.Addr, d fsm.Direction) string {
+// blockIfHolder returns a block that would act on the packet at a VM's interfaces if the VM had the address at one end, or "".
+func (e *explainer) blockIfHolder(vm *fsm.VM, addr netip.Addr, d fsm.Direction) string {
 	if here, _ := e.links(vm); !here {
 		return ""
 	}
 	supposed := explainer{view: e.view, local: e.local, packet: e.packet, guards: e.guards}
 	supposed.ofVM(vm, addr, d)
-	for _, h := range supposed.holds {
+	for _, h := range supposed.blocks {
 		if h.Treats {
 			return h.Block
 		}
