@@ -18,6 +18,7 @@ func (w *walk) absorb(earlier *Moment) bool {
 // absorb counts an earlier moment as a part of m, if both are of one bulk action. It reports whether they are.
 func (m *Moment) absorb(earlier *Moment) bool {
 	alike := m.Block != "" && m.Type == earlier.Type && m.Actor == earlier.Actor && m.Reason == earlier.Reason && m.Kind == earlier.Kind
+	alike = alike && (m.senders == nil) == (earlier.senders == nil)
 	if !alike || m.Event != earlier.Event || earlier.index != m.index && (m.Count == 0 || m.first.Sub(earlier.At) > bulkGap) {
 		return false
 	}

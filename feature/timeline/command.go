@@ -78,6 +78,10 @@ func (m *Moment) targetText() string {
 	switch t := m.Target; {
 	case t == nil || t.VM != "":
 		return cmp.Or(m.Name, m.VM)
+	case t.ToVM != "":
+		return "traffic to " + cmp.Or(m.Name, m.VM)
+	case t.ToAccount != "":
+		return "traffic to account " + t.ToAccount
 	case t.Account != "":
 		return "account " + t.Account
 	case t.List != "":
@@ -94,7 +98,7 @@ func (m *Moment) details() string {
 	}
 	var parts []string
 	for _, field := range [][2]string{
-		{"", kind}, {"reason ", m.Reason}, {"policy ", m.Policy}, {"from ", cmp.Or(m.Before, m.Former, m.From)}, {"to ", m.Owner},
+		{"", kind}, {"", m.What}, {"reason ", m.Reason}, {"policy ", m.Policy}, {"from ", cmp.Or(m.Before, m.Former, m.From)}, {"to ", m.Owner},
 		{"on ", m.Node}, {"", m.Address}, {"", m.Text}, {"note: ", cmp.Or(m.UnblockNote, m.Note)},
 	} {
 		if field[1] != "" {

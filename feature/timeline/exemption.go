@@ -16,12 +16,8 @@ type auditedExemption struct {
 	From    struct {
 		fsm.Cause // the names of its other fields differ from the audit's only in case
 
-		On    auditedTarget `json:"on"`
-		Ports []struct {
-			Protocol uint8  `json:"protocol"`
-			First    uint16 `json:"from"`
-			Last     uint16 `json:"to"`
-		} `json:"ports"`
+		On    auditedTarget    `json:"on"`
+		Ports fsm.AuditedPorts `json:"ports"`
 	} `json:"from"`
 	EndsAt        time.Time `json:"ends_at"`
 	CreatedAt     time.Time `json:"created_at"`
@@ -49,10 +45,7 @@ func (a *auditedExemption) exemption(id string) *fsm.Exemption {
 		ID: id, Subject: fsm.Target(a.Subject), From: a.From.Cause, EndsAt: a.EndsAt, CreatedAt: a.CreatedAt, Actor: a.Actor,
 		WhileBlocked: a.WhileBlocked, NewBlocksOnly: a.NewBlocksOnly, Revision: a.Revision,
 	}
-	e.From.On = fsm.Target(a.From.On)
-	for _, p := range a.From.Ports {
-		e.From.Ports = append(e.From.Ports, fsm.PortRange(p))
-	}
+	e.From.On, e.From.Ports = fsm.Target(a.From.On), a.From.Ports.Ranges()
 	return e
 }
 

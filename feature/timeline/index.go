@@ -52,10 +52,11 @@ type entry struct {
 	at                                time.Time
 	actor, vm, owner, former, account string
 	target                            *wire.Target
+	senders                           *fsm.Senders
 }
 
 func entryOf(m *Moment) entry {
-	e := entry{seq: m.seq, at: m.At, actor: m.Actor, vm: m.VM, owner: m.Owner, former: m.Former, account: m.account}
+	e := entry{seq: m.seq, at: m.At, actor: m.Actor, vm: m.VM, owner: m.Owner, former: m.Former, account: m.account, senders: m.senders}
 	if m.Target != nil {
 		e.target = new(*m.Target) // the original would keep the whole decoded record in memory
 	}
@@ -63,7 +64,7 @@ func entryOf(m *Moment) entry {
 }
 
 func (e *entry) moment() Moment {
-	return Moment{At: e.at, Actor: e.actor, VM: e.vm, Owner: e.owner, Former: e.former, account: e.account, Target: e.target}
+	return Moment{At: e.at, Actor: e.actor, VM: e.vm, Owner: e.owner, Former: e.former, account: e.account, Target: e.target, senders: e.senders}
 }
 
 // size estimates the window's memory in bytes.

@@ -9,7 +9,7 @@ import (
 
 // A full window finds its entries by the VMs and accounts that they name, so that one customer's activity costs the same in any fleet.
 
-// anySubject is the key of the entries about addresses and lists, which can concern any subject.
+// anySubject is the key of the entries about addresses, lists, filters and all VMs, which can concern any subject.
 const anySubject = "*"
 
 func hashOf(key string) uint64 { return uint64(crc32.ChecksumIEEE([]byte(key))) }
@@ -17,6 +17,9 @@ func hashOf(key string) uint64 { return uint64(crc32.ChecksumIEEE([]byte(key))) 
 // keys returns the entry's keys, of which some may be empty. A subject that includes the entry has one of them too.
 func (e *entry) keys() []string {
 	keys := []string{e.vm, e.owner, e.former, e.account}
+	if e.senders != nil {
+		keys = append(keys, anySubject)
+	}
 	if e.target == nil || e.target.Receiver().VM != "" {
 		return keys
 	}

@@ -45,7 +45,8 @@ type Moment struct {
 
 	IncidentKind string       `json:"incident_kind,omitempty" doc:"For a block of a policy: the kind of its incident"`
 	Bytes        uint64       `json:"bytes,omitempty" doc:"What a quota allows in each period, or what was added to it"`
-	Effect       *wire.Effect `json:"effect,omitempty" doc:"For exception: what its block does, if that is still known"`
+	Effect       *wire.Effect `json:"effect,omitempty" doc:"What the block does. For exception: only if its block is still known"`
+	What         string       `json:"what,omitempty" doc:"What the block does, in English; absent if it drops everything" example:"mail out closed"`
 
 	UnblockNote string          `json:"unblock_note,omitempty" hide:"viewer,billing" doc:"Why the block was lifted or unblocked"`
 	Exemption   *wire.Exemption `json:"exemption,omitempty" doc:"As it was then, without its note and its blocks"`
@@ -55,6 +56,7 @@ type Moment struct {
 	first   time.Time     // with Count: when the earliest one happened
 	account string        // of a service, or of an incident that is about all VMs of an account together
 	had     *wire.Tenancy // who had the VM then, nil if that is not known
+	senders *fsm.Senders  // of a filter
 }
 
 // head is what every record of the audit has.
@@ -150,6 +152,7 @@ func (w *walk) moment(r head, line []byte) (m Moment, counts bool) {
 		ofObject(&m, id, &c)
 	case group == "block":
 		m.ofBlock(r, &c)
+		m.setTerms(line)
 	case group == "exemption":
 		w.ofExemption(&m, r, line)
 	case group == "vm":
@@ -197,6 +200,20 @@ func (m *Moment) ofBlock(r head, c *change) {
 	}[r.Action]
 	if m.Type == "block_set" && after.State == string(fsm.BlockPending) {
 		m.Type = "block_agreed"
+	}
+}
+
+// setTerms adds what the block of a record does.
+func (m *Moment) setTerms(line []byte) {
+	var c struct{ After fsm.AuditedTerms }
+	if json.Unmarshal(line, &c) != nil {
+		return
+	}
+	b := fsm.Block{Terms: c.After.Terms()}
+	effect, what := api.EffectOf(&b)
+	m.Effect, m.senders = &effect, b.Senders()
+	if b.Shape() != fsm.ShapeDrop || !b.ActsOn(fsm.Both) {
+		m.What = what
 	}
 }
 

@@ -20,6 +20,7 @@ type subject struct {
 	accounts map[string]bool
 	prefixes []netip.Prefix
 	lists    map[string]bool // those that have one of the prefixes now; their earlier content is not known
+	view     *fsm.View
 	actor    string
 
 	// What happened to a VM counts for the account or address that had the VM then. If that is not known, it counts for those that have it
@@ -31,8 +32,8 @@ type subject struct {
 }
 
 func subjectOf(ctx context.Context, f api.Fleet, in *listInput) (s subject, err error) {
-	s = subject{vms: map[string]bool{}, accounts: map[string]bool{}, has: map[string]bool{}, actor: in.Actor}
 	v := f.View()
+	s = subject{vms: map[string]bool{}, accounts: map[string]bool{}, has: map[string]bool{}, actor: in.Actor, view: v}
 	if in.Search != "" {
 		s.search(f, in.Search, api.ReadsEmail(ctx))
 	}
@@ -167,6 +168,12 @@ func (s *subject) includesVM(m *Moment) bool {
 	})
 }
 
+// isAmong reports whether a filter's senders include an address of the subject. An account is no sender.
+func (s *subject) isAmong(senders *fsm.Senders) bool {
+	filter := &fsm.Block{Terms: fsm.Terms{From: senders}}
+	return s.account == "" && slices.ContainsFunc(s.prefixes, func(p netip.Prefix) bool { return s.view.NamesAddress(filter, p) })
+}
+
 // includes reports whether a moment is about the subject.
 func (s *subject) includes(m *Moment) bool {
 	if s.actor != "" && !isCalled(m.Actor, s.actor) {
@@ -177,6 +184,10 @@ func (s *subject) includes(m *Moment) bool {
 		return m.Target.Account == s.account
 	case !s.given:
 		return true
+	case m.senders != nil && s.isAmong(m.senders):
+		return true
+	case m.Target != nil && m.Target.AllVMs:
+		return len(s.vms)+len(s.has) > 0
 	case m.account != "":
 		return s.accounts[m.account]
 	case m.Target == nil || m.Target.Receiver().VM != "":
@@ -190,7 +201,7 @@ func (s *subject) includes(m *Moment) bool {
 	if err != nil {
 		a, err := netip.ParseAddr(m.Target.Prefix)
 		if err != nil {
-			return false // all VMs
+			return false
 		}
 		p = netip.PrefixFrom(a, a.BitLen())
 	}
