@@ -30,7 +30,11 @@ func (s *Shared) RestrictionOf(q *Question) *wire.Restriction {
 	if !ok {
 		return nil
 	}
-	return new(s.verdict(q, r, vms))
+	out := s.verdict(q, r, vms)
+	if q.Target.Prefix.IsValid() && r.Level != fsm.CutOff {
+		q.addKeptOut(&out)
+	}
+	return &out
 }
 
 // verdict completes what the state says of some VMs with what is known of their nodes.

@@ -247,11 +247,11 @@ func (m *Member) answers(ctx context.Context, questions map[string][]byte) map[s
 			}
 		}
 	}
+	add(fsm.AskExplain.By(func(context.Context, fsm.Packet) *fsm.Explanation { return m.Explains }))
+	add(fsm.AskDrops.By(func(context.Context, fsm.DropsQuery) *fsm.Drops { return m.Dropped }))
 	for topic, answer := range m.Answers {
 		add(topic, answer)
 	}
-	add(fsm.AskExplain.By(func(context.Context, fsm.Packet) *fsm.Explanation { return m.Explains }))
-	add(fsm.AskDrops.By(func(context.Context, fsm.DropsQuery) *fsm.Drops { return m.Dropped }))
 	return out
 }
 

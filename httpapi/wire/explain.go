@@ -31,6 +31,9 @@ type ExplainedConnection struct {
 	Why         string   `json:"why" doc:"For people"`
 	Path        []string `json:"path,omitempty" nullable:"false" doc:"The nodes that its packets pass; absent if no running VM and no node has one of the addresses"`
 	ClosedPorts []Port   `json:"closed_ports,omitempty" nullable:"false" doc:"If no port was given: the ports for which the verdict does not hold, because they are closed"`
+
+	DependsOnSender []string `json:"depends_on_sender,omitempty" nullable:"false" doc:"If the other end of a VM's connection was not given: the VM's filters that stop some senders, for people. The verdict is then unknown"`
+	Except          []string `json:"except,omitempty" nullable:"false" doc:"If one end was not given: the filters that break the connection if their VM is at that end, for people"`
 }
 
 // NodeExplanation is what one node does with a packet that reaches it.
@@ -51,6 +54,7 @@ type ExplainedHold struct {
 	Reason    string    `json:"reason"`
 	Kind      string    `json:"kind" doc:"As the node enforces it: drop for a kind that its kernel does not support"`
 	Direction string    `json:"direction" doc:"For a packet: in or out, seen from the target. For a VM: the direction of the block"`
+	Shape     Shape     `json:"shape,omitempty" enum:"drop,reject,redirect,new_only,ports,public_ports,limit,public_limit,gate,keep_out,keep_out_new,keep_out_ports,allow_only" doc:"Absent if the node that was asked does not know the block yet"`
 	NewOnly   bool      `json:"new_only,omitempty" doc:"The block stops only new connections"`
 	By        string    `json:"by" doc:"Why it matches" example:"192.0.2.7 of VM vm-1"`
 	Treats    bool      `json:"treats" doc:"false if the block matches the packet's address, but not its port"`

@@ -42,7 +42,19 @@ type Restriction struct {
 	Starts  time.Time   `json:"starts,omitzero" doc:"When the first planned block starts"`
 	Node    string      `json:"node,omitempty" doc:"If it is uncertain: because of which node"`
 
+	KeptOutBy []KeptOut `json:"kept_out_by,omitempty" nullable:"false" doc:"For an address, and for a VM in GET /v1/explain: the filters that name it, and drop its packets to other VMs; at most 20. They make the level of an address partial"`
+
 	Details *RestrictionDetails `json:"details,omitempty" doc:"Only from GET /v1/restriction and GET /v1/explain"`
+}
+
+// KeptOut is a filter that keeps an address away from some VMs.
+type KeptOut struct {
+	Block  string `json:"block" example:"b7"`
+	Reason string `json:"reason"`
+	Target Target `json:"target" doc:"to_vm, to_account or all_vms"`
+	VMName string `json:"vm_name,omitempty" doc:"Name of the target VM, if it has one"`
+	Effect Effect `json:"effect"`
+	What   string `json:"what" doc:"For people" example:"filter b7 of VM web: no packets from 203.0.113.7"`
 }
 
 // Text says the verdict in English, for example "restricted by b7: mail out closed".

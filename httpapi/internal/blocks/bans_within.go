@@ -10,7 +10,6 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/state/causes"
 )
 
 // bansPerCommit keeps a log entry below chunkBytes, even if each lift has the longest note.
@@ -47,18 +46,18 @@ func (f banFilter) matches(b *fsm.Block) bool {
 	return b.IsBan() && b.Target.Prefix.Bits() >= f.within.Bits() && f.within.Contains(b.Target.Prefix.Addr())
 }
 
-// remaining returns the active blocks that apply to a part of the prefix, except the bans inside it. Those on lists come first.
+// remaining returns the active blocks that apply to a part of the prefix, except the bans inside it.
 func (f banFilter) remaining(v *fsm.View) []wire.Block { return activeWithin(v, f.within, f.matches) }
 
-// activeWithin returns the active blocks on lists and prefixes that apply to a part of a prefix, without those to skip.
+// activeWithin returns the active blocks that name a part of a prefix, and stop its packets, without the skipped ones.
 func activeWithin(v *fsm.View, within netip.Prefix, skip func(*fsm.Block) bool) []wire.Block {
 	found := []wire.Block{}
-	for _, b := range append(slices.Collect(v.OpenOnLists()), v.OpenOnAddresses(within)...) {
-		if b.State != fsm.BlockActive || skip(b) || len(found) == maxListedBlocks {
-			continue
-		}
-		if slices.ContainsFunc(b.WithoutExceptions(within), func(p netip.Prefix) bool { return causes.Covers(v, b, p) }) {
-			found = append(found, api.WireBlock(v, b))
+	stops := v.Stopping(fsm.Target{Prefix: within})
+	// The widest come first, so that single addresses can't crowd them out. Targets other than a prefix have -1 bits.
+	slices.SortStableFunc(stops, func(a, b fsm.Stop) int { return a.Block.Target.Prefix.Bits() - b.Block.Target.Prefix.Bits() })
+	for _, stop := range stops {
+		if v.NamesAddress(stop.Block, within) && stop.Role != fsm.RoleReceiver && !skip(stop.Block) && len(found) < maxListedBlocks {
+			found = append(found, api.WireBlock(v, stop.Block))
 		}
 	}
 	return found

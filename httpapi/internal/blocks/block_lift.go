@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/util/text"
 )
 
 // NoteInput is the note of a request that lifts blocks and has no body.
@@ -218,8 +219,8 @@ func replaced(v *fsm.View, t fsm.Target) (gone []fsm.Target) {
 }
 
 // elsewhere describes a block with the same reason on something related to the target: the account of a VM, one of its addresses, an
-// earlier VM with the same name, or a VM of an account. It returns "" if there is none. Whoever unblocks a customer who has paid may have
-// to lift that block instead.
+// earlier VM with the same name, a VM of an account, or a filter. It returns "" if there is none. Whoever unblocks a customer who has paid
+// may have to lift that block instead.
 func elsewhere(v *fsm.View, t fsm.Target, reason string) string {
 	find := func(t fsm.Target) *fsm.Block {
 		for b := range v.OpenOn(t) {
@@ -234,12 +235,9 @@ func elsewhere(v *fsm.View, t fsm.Target, reason string) string {
 			return fmt.Sprintf("; block %s on its account %s does", b.ID, vm.Owner)
 		}
 	}
-	if vm, ok := v.VM(t.VM); ok {
-		for _, b := range v.ApplyingTo(vm) {
-			if b.Reason == reason {
-				return fmt.Sprintf("; block %s on %s does", b.ID, holdsBy(vm, b))
-			}
-		}
+	stops := slices.DeleteFunc(v.Stopping(t), func(s fsm.Stop) bool { return s.Block.Reason != reason })
+	if vm, ok := v.VM(t.VM); ok && len(stops) > 0 && stops[0].Role == fsm.RoleTarget {
+		return fmt.Sprintf("; block %s on %s does", stops[0].Block.ID, appliesBy(vm, stops[0].Block))
 	}
 	if vm, ok := v.VM(t.VM); ok && vm.Name != "" {
 		for earlier := range v.VMsNamed(vm.Name) {
@@ -255,7 +253,26 @@ func elsewhere(v *fsm.View, t fsm.Target, reason string) string {
 			}
 		}
 	}
-	return ""
+	return liftedByID(stops)
+}
+
+// liftedByID names the blocks that stop packets of a target although they are not on it, such as its filters. It returns "" for none.
+func liftedByID(stops []fsm.Stop) string {
+	const named = 16 // the most filters that one target can have
+	if len(stops) == 0 {
+		return ""
+	}
+	var ids []string
+	for _, s := range stops {
+		if s.Role == stops[0].Role {
+			ids = append(ids, s.Block.ID)
+		}
+	}
+	what := map[fsm.Role]string{
+		fsm.RoleTarget: "other blocks that include it", fsm.RoleAnyVM: "blocks on all VMs", fsm.RoleReceiver: "filters that keep senders away from it",
+		fsm.RoleSender: "filters that keep it away from VMs",
+	}[stops[0].Role]
+	return fmt.Sprintf("; %s do, and are lifted by id: %s", what, text.FirstFew(ids, named, ", "))
 }
 
 // lifted returns the results of selected blocks that were lifted.

@@ -65,7 +65,7 @@ func (s *Resource) blockReceipts(ctx context.Context, in *blockReceiptsInput) (*
 	out.Body.Receipts, out.Body.Unconfirmed, out.Body.NotCutOff = shown.Receipts, shown.Unconfirmed, shown.NotCutOff
 	out.Body.StillBlocked = s.stillBlocked(ctx, b, nil, replies)
 	out.Body.Restriction = s.leftBy(ctx, b, nil, out.Body.StillBlocked)
-	out.Body.Complete = out.Body.Complete && !held(out.Body.StillBlocked)
+	out.Body.Complete = out.Body.Complete && !mayStillEnforce(out.Body.StillBlocked)
 	out.Body.EnforcedIndex = s.Tracker.LowestEnforced(slices.Values(api.Each(replies, func(r *receipts.Reply) string { return r.Member.ID })))
 	return out, nil
 }

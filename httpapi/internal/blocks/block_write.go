@@ -187,7 +187,7 @@ func (s *Resource) written(ctx context.Context, res fsm.Result, blocks []*fsm.Bl
 			}
 			w.StillBlocked = s.stillBlocked(ctx, b, nil, replies)
 			if wait != 0 {
-				all = all && !held(w.StillBlocked)
+				all = all && !mayStillEnforce(w.StillBlocked)
 			}
 			w.Restriction = s.leftBy(ctx, b, nil, w.StillBlocked)
 			w.OutlastedBy = outlasting(ctx, now, b)

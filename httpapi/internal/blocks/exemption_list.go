@@ -10,7 +10,6 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/state/causes"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 

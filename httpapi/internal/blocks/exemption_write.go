@@ -78,8 +78,8 @@ func (s *Resource) addExemption(ctx context.Context, in *addExemptionInput) (*ex
 }
 
 // checkCanApply refuses to exempt a VM or an account from a list whose feed leaves out the fleet's addresses, unless a block on all
-// VMs names it as its peers. The exemption would only take the subject's own addresses out of that list. It also refuses to exempt an
-// address from a list that only blocks with peers use.
+// VMs names it as its senders. The exemption would only take the subject's own addresses out of that list. It also refuses to exempt an
+// address from a list that only filters use.
 func checkCanApply(v *fsm.View, op fsm.GrantExemption) *wire.Problem {
 	l, content, isList := v.List(op.From.On.List)
 	if !isList {
@@ -89,7 +89,7 @@ func checkCanApply(v *fsm.View, op fsm.GrantExemption) *wire.Problem {
 	onlyFilters := len(blocks) > 0 && !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return !b.IsFilter() })
 	switch {
 	case op.Subject.Prefix.IsValid() && onlyFilters:
-		return api.RefuseField("body.list", l.Name, "is used only by blocks with peers, and no address can be exempt from those; "+
+		return api.RefuseField("body.list", l.Name, "is used only by filters, and no address can be exempt from those; "+
 			"protect the address, take it off the list, or block the list itself instead")
 	case op.Subject.Prefix.IsValid(), !l.Source.OutsideOnly:
 		return nil

@@ -91,8 +91,7 @@ func wireNodeExplanation(v *fsm.View, r *fsm.Report, e *fsm.Explanation, node st
 			Started: h.Started, Since: h.Since, Counters: wire.Counters{Packets: h.Packets, Bytes: h.Bytes},
 		}
 		if b, ok := v.Block(h.Block); ok { // this node may be behind
-			block := api.WireBlock(v, b)
-			w.Target, w.Reason, w.NewOnly = block.Target, block.Reason, block.NewOnly
+			w.Target, w.Reason, w.Shape, w.NewOnly = api.WireTarget(b.Target), b.Reason, wire.Shape(b.Shape()), b.SparesReplies()
 		}
 		out.Holds = append(out.Holds, w)
 	}
@@ -141,12 +140,13 @@ func (s *Resource) explainVM(ctx context.Context, v *fsm.View, ref string) (wire
 		}
 	}
 	for _, b := range blocks {
-		w := api.WireBlock(v, b)
 		out.Holds = append(out.Holds, wire.ExplainedHold{
-			Block: b.ID, Target: w.Target, Reason: w.Reason, Kind: w.Kind, Direction: w.Direction, By: holdsBy(vm, b), Treats: !guarded,
-			Since: b.Since(), Counters: counters[b.ID], NewOnly: b.NewOnly,
+			Block: b.ID, Target: api.WireTarget(b.Target), Reason: b.Reason, Kind: string(b.Kind), Direction: string(b.Direction),
+			By: appliesBy(vm, b), Treats: !guarded, Since: b.Since(), Counters: counters[b.ID],
+			Shape: wire.Shape(b.Shape()), NewOnly: b.SparesReplies(),
 		})
 	}
+	shown.Restriction.KeptOutBy = q.KeptOutBy(vm.AllAddresses()...)
 	return out, nil
 }
 
@@ -165,9 +165,9 @@ func exemptionsOfVM(v *fsm.View, vm *fsm.VM) []wire.Exemption {
 	return api.Each(slices.Compact(all), func(e *fsm.Exemption) wire.Exemption { return describeExemption(v, e) })
 }
 
-// holdsBy returns why a block applies to a VM. A block on another VM or account applies if both VMs have the same address or hardware
+// appliesBy returns why a block applies to a VM. A block on another VM or account applies if both VMs have the same address or hardware
 // address.
-func holdsBy(vm *fsm.VM, b *fsm.Block) string {
+func appliesBy(vm *fsm.VM, b *fsm.Block) string {
 	switch t := b.Target; {
 	case t.VM == vm.ID:
 		return "the VM itself"

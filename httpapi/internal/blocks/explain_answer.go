@@ -42,7 +42,7 @@ func (s *Resource) pathOf(v *fsm.View, ends []packetEnd) (path []hop) {
 	return path
 }
 
-// answerOfPath returns the answer that holds for a whole path: the strictest of its hops. Without a path, the packet may pass any node, so
+// answerOfPath returns the answer for a whole path: the strictest of its hops. Without a path, the packet may pass any node, so
 // all that have answered must agree.
 func answerOfPath(path []hop, answers []wire.NodeExplanation, silent []wire.SilentNode) wire.NodeExplanation {
 	if len(path) == 0 {
@@ -94,9 +94,10 @@ func (s *Resource) setVerdict(ctx context.Context, v *fsm.View, c *wire.Explaine
 			decided.Why = "VM " + cmp.Or(end.named.Name, end.named.ID) + " is not running, and another VM has " + end.addr.String()
 		}
 	}
-	if b := closedForAllVMs(v, q.request); b != nil && getsThrough(decided) {
+	onAll := closedForAllVMs(v, q.request)
+	if onAll != nil && getsThrough(decided) {
 		decided.Verdict = string(fsm.VerdictUnknown)
-		decided.Why = "block " + b.ID + " on all VMs drops such packets; name the VM at the other end, since it may be exempt"
+		decided.Why = "block " + onAll.ID + " on all VMs drops such packets; name the VM at the other end, since it may be exempt"
 	}
 	c.Verdict, c.Why = decided.Verdict, decided.Why
 	for _, node := range slices.Concat(q.path...) {
@@ -104,9 +105,18 @@ func (s *Resource) setVerdict(ctx context.Context, v *fsm.View, c *wire.Explaine
 			c.Path = append(c.Path, node)
 		}
 	}
-	if q.request.DstPort == 0 && getsThrough(decided) {
+	if severity(decided) == severityStopped {
+		return
+	}
+	nodes := deciders(c.Path, decided)
+	c.Except = describeFilters(v, slices.DeleteFunc(filtersOfOpenEnd(v, q.request), func(b *fsm.Block) bool { return b == onAll }))
+	c.DependsOnSender = describeFilters(v, filtersOfOpenSender(v, q, nodes))
+	if len(c.DependsOnSender) > 0 && getsThrough(decided) {
+		c.Verdict, c.Why = string(fsm.VerdictUnknown), "it depends on the sender; where no filter applies, "+decided.Why
+	}
+	if q.request.DstPort == 0 && (getsThrough(decided) || len(c.DependsOnSender) > 0) {
 		var complete bool
-		if c.ClosedPorts, complete = s.closedPorts(ctx, v, q, deciders(c.Path, decided)); !complete {
+		if c.ClosedPorts, complete = s.closedPorts(ctx, v, q, nodes); !complete {
 			c.Verdict, c.Why = string(fsm.VerdictUnknown), "blocks close ports, and not all of them could be tested; give a port"
 		}
 	}

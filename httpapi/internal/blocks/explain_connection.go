@@ -111,14 +111,16 @@ func severity(n wire.NodeExplanation) int {
 	case fsm.VerdictUnknown:
 		return 2
 	default:
-		return 3
+		return severityStopped
 	}
 }
+
+const severityStopped = 3
 
 // onlyGated reports whether nothing but gates limit a packet. A gate is the one stateful kind of block: it lets replies pass.
 func onlyGated(n wire.NodeExplanation) bool {
 	return fsm.Verdict(n.Verdict) == fsm.VerdictLimit &&
-		!slices.ContainsFunc(n.Holds, func(h wire.ExplainedHold) bool { return h.Treats && fsm.Kind(h.Kind) != fsm.Gate })
+		!slices.ContainsFunc(n.Holds, func(h wire.ExplainedHold) bool { return h.Treats && h.Kind != string(fsm.Gate) })
 }
 
 func addressText(a netip.Addr) string {

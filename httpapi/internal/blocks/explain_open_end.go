@@ -1,39 +1,40 @@
 package blocks
 
 import (
+	"fmt"
 	"net/netip"
 	"slices"
 
+	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
-// closedForAllVMs returns a block on all VMs that drops a request or its reply, if the VM's end of it is missing. Nodes apply such a block
-// only to the address of a VM, so they answer that the packet passes.
+// A question may leave one end of a connection open. Nodes match only the addresses that are given, so this file finds the blocks whose
+// effect depends on the other end.
+
+// maxFiltersNamed limits the lists of filters in the answer about a connection.
+const maxFiltersNamed = 16
+
+// closedForAllVMs returns a block on all VMs that drops a request or its reply, if the VM's end of it is missing.
 func closedForAllVMs(v *fsm.View, request fsm.Packet) *fsm.Block {
 	if request.Src.IsValid() == request.Dst.IsValid() {
 		return nil
 	}
-	for i, p := range []fsm.Packet{request, replyTo(request)} {
+	for _, p := range []fsm.Packet{request, replyTo(request)} {
 		remote, direction := p.Dst, fsm.Out
 		if p.Src.IsValid() {
 			remote, direction = p.Src, fsm.In
 		}
 		single := netip.PrefixFrom(remote, remote.BitLen())
-		for range v.VMsWithin(single) {
+		if hasVMs(v, single) {
 			return nil
 		}
 		port := fsm.PortRange{Protocol: p.Protocol, First: p.DstPort, Last: p.DstPort}
-		covers := func(r fsm.PortRange) bool { return r.Protocol == p.Protocol && hasPort(r, p.DstPort) }
-		for b := range v.OpenOn(fsm.Target{AllVMs: true}) {
+		for b := range v.ActiveOn(fsm.Target{AllVMs: true}) {
 			opens := func(x *fsm.Exemption) bool { return x.AppliesTo(b) && x.From.Opens(direction, port) }
-			applies := b.State == fsm.BlockActive && (b.Direction == direction || b.Direction == fsm.Both)
-			closes := slices.ContainsFunc(b.Ports, covers)
-			if b.IsFilter() {
-				_, listed, _ := v.List(b.SenderList())
-				passesAsReply := b.NewOnly && i > 0
-				closes = listed.Overlaps(single) && (closes || b.Kind == fsm.Drop && !passesAsReply)
-			}
-			if applies && closes && !slices.ContainsFunc(v.ExemptionsAt(single), opens) {
+			closes := !b.LimitsRate() && v.Match(&b.Terms, enforce.TrafficOf(v, p, direction)) == fsm.Matches
+			if closes && !slices.ContainsFunc(v.ExemptionsAt(single), opens) {
 				return b
 			}
 		}
@@ -41,6 +42,57 @@ func closedForAllVMs(v *fsm.View, request fsm.Packet) *fsm.Block {
 	return nil
 }
 
-func hasPort(r fsm.PortRange, port uint16) bool {
-	return r.Last == 0 || r.First <= port && port <= r.Last
+// filtersOfOpenEnd returns the filters that drop a request or its reply on its way into some VM, if the VM's end of it is missing. A filter
+// that allows only some senders counts if the request has a port, or each address would get all such filters of the fleet.
+func filtersOfOpenEnd(v *fsm.View, request fsm.Packet) []*fsm.Block {
+	if request.Src.IsValid() == request.Dst.IsValid() {
+		return nil
+	}
+	toVM := request
+	if !request.Src.IsValid() {
+		toVM = replyTo(request)
+	}
+	filters := v.KeepingOut(netip.PrefixFrom(toVM.Src, toVM.Src.BitLen()))
+	for b := range v.Filters() {
+		if request.DstPort != 0 && b.State == fsm.BlockActive && !b.KeepsOutSenders() && len(slices.Collect(v.Receivers(b.Target))) > 0 {
+			filters = append(filters, b)
+		}
+	}
+	return slices.DeleteFunc(filters, func(b *fsm.Block) bool { return matchIncoming(v, b, toVM) != fsm.Matches })
+}
+
+// filtersOfOpenSender returns the filters on the path that drop a request or its reply from some senders, if the sender is missing.
+func filtersOfOpenSender(v *fsm.View, q *connectionTest, nodes []string) (filters []*fsm.Block) {
+	answerOf, toVM := q.requestOn, q.request
+	if q.request.Src.IsValid() {
+		answerOf, toVM = q.replyOn, replyTo(q.request)
+	}
+	for _, node := range nodes {
+		for _, h := range answerOf(node).Holds {
+			if b, known := v.Block(h.Block); known && matchIncoming(v, b, toVM) == fsm.DependsOnSender && !slices.Contains(filters, b) {
+				filters = append(filters, b)
+			}
+		}
+	}
+	return filters
+}
+
+// matchIncoming matches a packet on its way into a VM. A request without a port stands for requests to all ports.
+func matchIncoming(v *fsm.View, b *fsm.Block, p fsm.Packet) fsm.Match {
+	i := slices.IndexFunc(b.Ports, func(r fsm.PortRange) bool { return p.Protocol == 0 || p.Protocol == r.Protocol })
+	if i >= 0 && p.DstPort == 0 && !p.Reply {
+		p.Protocol, p.DstPort = b.Ports[i].Protocol, b.Ports[i].First
+	}
+	return v.Match(&b.Terms, enforce.TrafficOf(v, p, fsm.In))
+}
+
+// describeFilters returns a text for each of the first filters, and one that counts the rest.
+func describeFilters(v *fsm.View, filters []*fsm.Block) (texts []string) {
+	for _, b := range filters[:min(len(filters), maxFiltersNamed)] {
+		texts = append(texts, api.FilterText(v, b))
+	}
+	if more := len(filters) - len(texts); more > 0 {
+		texts = append(texts, fmt.Sprintf("%d more filters", more))
+	}
+	return texts
 }

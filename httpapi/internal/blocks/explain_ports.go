@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"math"
 	"net/netip"
 	"slices"
 	"sync"
@@ -19,10 +18,10 @@ import (
 const maxPortProbes = 32
 
 // A portProbe asks a node whether a block drops a packet, since only the node knows whether an exemption or a private network spares it.
-// The answer holds for all ports of that block that the same exemptions open.
+// The answer is the same for all ports of that block that the same exemptions open.
 type portProbe struct {
 	node   string
-	hold   wire.ExplainedHold
+	block  wire.ExplainedHold
 	packet fsm.Packet
 	ports  []wire.Port // closed if the block drops the packet
 
@@ -49,7 +48,7 @@ func (s *Resource) closedPorts(ctx context.Context, v *fsm.View, q *connectionTe
 			for _, n := range s.askNodes(ctx, v, p.packet, p.node).Nodes {
 				p.answered = true
 				p.dropped = slices.ContainsFunc(n.Holds, func(h wire.ExplainedHold) bool {
-					return h.Treats && h.Block == p.hold.Block && h.Direction == p.hold.Direction
+					return h.Treats && h.Block == p.block.Block && h.Direction == p.block.Direction
 				})
 			}
 		})
@@ -72,7 +71,7 @@ func (s *Resource) closedPorts(ctx context.Context, v *fsm.View, q *connectionTe
 // portProbes returns the probes for a block that matches the addresses of a request or a reply, which lacks the server's port.
 func portProbes(v *fsm.View, node string, h wire.ExplainedHold, packet fsm.Packet) (probes []*portProbe) {
 	b, known := v.Block(h.Block)
-	if !known || h.Treats || b.Kind != fsm.Ports {
+	if !known || h.Treats || len(b.Ports) == 0 {
 		return nil
 	}
 	direction := fsm.Direction(h.Direction)
@@ -83,7 +82,7 @@ func portProbes(v *fsm.View, node string, h wire.ExplainedHold, packet fsm.Packe
 	add := func(tested fsm.PortRange, shown wire.Port) {
 		key := fmt.Sprint(api.Each(exemptions, func(x *fsm.Exemption) bool { return x.From.Opens(direction, tested) }))
 		if byExemptions[key] == nil {
-			p := &portProbe{node: node, hold: h, packet: packet}
+			p := &portProbe{node: node, block: h, packet: packet}
 			p.packet.Protocol, p.packet.DstPort = tested.Protocol, tested.First
 			byExemptions[key], probes = p, append(probes, p)
 		}
@@ -101,7 +100,7 @@ func portProbes(v *fsm.View, node string, h wire.ExplainedHold, packet fsm.Packe
 			for _, part := range splitAtExemptions(r, exemptions) {
 				add(part, wire.Port{Protocol: shown[i].Protocol, From: int(part.First), To: int(part.Last)})
 			}
-		case hasPort(r, clientPort):
+		case r.Contains(r.Protocol, clientPort):
 			add(fsm.PortRange{Protocol: r.Protocol, First: clientPort, Last: clientPort}, wire.Port{Protocol: shown[i].Protocol})
 		}
 	}
@@ -125,7 +124,7 @@ func exemptionsAtEnds(v *fsm.View, p fsm.Packet) (all []*fsm.Exemption) {
 
 // splitAtExemptions splits a range into parts that each exemption opens either completely or not at all.
 func splitAtExemptions(r fsm.PortRange, exemptions []*fsm.Exemption) (parts []fsm.PortRange) {
-	first, last := max(int(r.First), 1), cmp.Or(int(r.Last), math.MaxUint16)
+	first, last := max(int(r.First), 1), int(r.End())
 	var starts []int
 	for _, x := range exemptions {
 		for _, open := range x.From.Ports {

@@ -66,8 +66,8 @@ func cuttingOff(r fsm.Restriction) []fsm.Effect {
 	return r.Effects
 }
 
-// held reports whether the node of a VM may still enforce a block that is over.
-func held(list []wire.StillBlocked) bool {
+// mayStillEnforce reports whether the node of a VM may still enforce a block that is over.
+func mayStillEnforce(list []wire.StillBlocked) bool {
 	return slices.ContainsFunc(list, func(vm wire.StillBlocked) bool { return vm.Why != "" })
 }
 

@@ -354,5 +354,5 @@ func (r *syncRun) confirm(plan *syncPlan, wait time.Duration) bool {
 			}
 		}
 	}
-	return len(r.out.NotCutOff) == 0 && !held(r.out.StillBlocked) && len(r.out.Unconfirmed) == 0
+	return len(r.out.NotCutOff) == 0 && !mayStillEnforce(r.out.StillBlocked) && len(r.out.Unconfirmed) == 0
 }

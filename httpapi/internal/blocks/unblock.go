@@ -84,7 +84,7 @@ func (s *Resource) unblockResult(ctx context.Context, res fsm.Result, u *unblock
 	}
 	body := s.describeUnblock(ctx, s.Opts.Backend.View(), res.Block, u, replies)
 	status := http.StatusOK
-	if complete := s.Tracker.Receipts(&body, res.Block, replies); wait != 0 && (!complete || held(body.StillBlocked)) {
+	if complete := s.Tracker.Receipts(&body, res.Block, replies); wait != 0 && (!complete || mayStillEnforce(body.StillBlocked)) {
 		status = http.StatusAccepted
 	}
 	return &blockOutput{Status: status, WriteHeaders: api.Wrote(res, res.Block.Revision), Body: body}

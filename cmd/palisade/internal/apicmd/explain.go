@@ -41,7 +41,7 @@ func (c *ExplainCmd) Run(ctx context.Context, t console.Terminal, api *client.Cl
 		return cli.Usagef("give either --vm or a packet (--src, --dst)")
 	case c.VM != "":
 		e, err := api.ExplainVM(ctx, c.VM)
-		return cli.Show(t, e, err, func(e *client.Explanation) error { return printHolds(t, e) })
+		return cli.Show(t, e, err, func(e *client.Explanation) error { return printBlocksOfVM(t, e) })
 	case c.Src == "" && c.Dst == "":
 		return cli.Usagef("give a packet (--src, --dst or both) or --vm")
 	}
@@ -70,12 +70,18 @@ func printVerdicts(t console.Terminal, e *client.Explanation) error {
 // connectionAnswer says whether a connection works, and why.
 func connectionAnswer(c *wire.ExplainedConnection) string {
 	verdict, why := cmp.Or(c.Verdict, "unknown"), cmp.Or(c.Why, "this node's version gives only the verdicts of single nodes")
+	if len(c.DependsOnSender) > 0 {
+		verdict, why = "it depends on the sender", strings.Join(c.DependsOnSender, "; ")
+	}
 	if len(c.ClosedPorts) > 0 {
 		ports := make([]string, len(c.ClosedPorts))
 		for i, p := range c.ClosedPorts {
 			ports[i] = p.String()
 		}
 		verdict, why = verdict+", except to the closed ports "+strings.Join(ports, ", "), "on other ports, "+why
+	}
+	if len(c.Except) > 0 {
+		verdict, why = verdict+", except where a filter stops them", strings.Join(c.Except, "; ")+"; elsewhere, "+why
 	}
 	return cli.Cell(fmt.Sprintf("connections from %s to %s: %s (%s)", cmp.Or(c.Src, "anywhere"), cmp.Or(c.Dst, "anywhere"), verdict, why))
 }
@@ -97,7 +103,7 @@ func printNodeVerdicts(t console.Terminal, nodes []wire.NodeExplanation, silent 
 		}
 		for _, h := range n.Holds {
 			some = true
-			blocks.Row(append([]string{n.Node}, heldRow(h)...)...)
+			blocks.Row(append([]string{n.Node}, explainedRow(h)...)...)
 		}
 	}
 	for _, s := range silent {
@@ -115,7 +121,7 @@ func printNodeVerdicts(t console.Terminal, nodes []wire.NodeExplanation, silent 
 	return blocks.Flush()
 }
 
-func printHolds(t console.Terminal, e *client.Explanation) error {
+func printBlocksOfVM(t console.Terminal, e *client.Explanation) error {
 	for _, guard := range e.Guards {
 		cli.Printf(t, "protected: %s\n", cli.Cell(strings.TrimRight(guard, ": ")))
 	}
@@ -135,10 +141,17 @@ func printHolds(t console.Terminal, e *client.Explanation) error {
 	for i := range e.Exemptions {
 		t.Note("exempt: %s\n", exemptionLine(&e.Exemptions[i]))
 	}
+	var keptOut []wire.KeptOut
+	if e.Restriction != nil {
+		keptOut = e.Restriction.KeptOutBy
+	}
+	for _, filter := range keptOut {
+		t.Note("kept out by %s\n", cli.Cell(filter.What))
+	}
 	if len(e.Holds) == 0 {
-		switch _, isFilter := e.Details["peers"]; {
+		switch _, hasFilters := e.Details["peers"]; {
 		case restricted:
-		case isFilter:
+		case hasFilters, len(keptOut) > 0:
 			cli.Printf(t, "no block restricts VM %s\n", cli.Cell(e.VM))
 		default:
 			cli.Printf(t, "no block applies to VM %s\n", cli.Cell(e.VM))
@@ -150,7 +163,7 @@ func printHolds(t console.Terminal, e *client.Explanation) error {
 	}
 	table := cli.NewTable(t, "BLOCK", "KIND", "DIRECTION", "BY", "REASON", "SINCE", "DROPPED")
 	for _, h := range e.Holds {
-		table.Row(heldRow(h)...)
+		table.Row(explainedRow(h)...)
 	}
 	return table.Flush()
 }
@@ -177,7 +190,7 @@ func printCauses(t console.Terminal, r *client.Restriction) bool {
 	return len(r.Details.Active) > 0
 }
 
-func heldRow(h client.ExplainedHold) []string {
+func explainedRow(h client.ExplainedHold) []string {
 	by := h.By
 	switch {
 	case !h.Treats:
