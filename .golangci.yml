@@ -61,7 +61,12 @@ linters:
     exhaustive:
       default-signifies-exhaustive: true
     forbidigo:
+      analyze-types: true
       forbid:
+        - pattern: ^(fsm\.(Terms|Block|AddBlock)\.Kind|fsm\.Kind\.CutsOff)$
+          msg: ask for the block's shape instead of its kind; see fsm/BLOCKS.md
+        - pattern: ^(fsm|wire|client)\.(Terms|Block|AddBlock|Effect)\.(NewOnly|PublicOnly|From|ExceptFrom)$
+          msg: ask for the block's shape instead of its modifiers; see fsm/BLOCKS.md
         - pattern: ^print(ln)?$
         - pattern: ^panic$
           msg: an agent that dies on a peer's input takes the fleet with it; return an error
@@ -97,6 +102,18 @@ linters:
     rules:
       - path: _test\.go
         linters: [gochecknoglobals, noctx, forbidigo, unparam, bodyclose]
+      # The kind and the modifiers of a block are read by fsm and the enforcers,
+      - path: ^(fsm|enforce|feature/(allvms|filters|gate|quota/internal/metering))/
+        text: ask for the block's shape
+        linters: [forbidigo]
+      # by the converters, which copy them into another form,
+      - path: ^(httpapi/wire/|httpapi/api/(block_request|convert)\.go|agent/recovery/lost_record\.go|internal/state/harm/(cases|command|olddata)\.go)
+        text: ask for the block's shape
+        linters: [forbidigo]
+      # and where the kind is only printed, or compared with what a user has typed.
+      - source: 'string\([\w.]+\.Kind\)|%s'
+        text: instead of its kind
+        linters: [forbidigo]
       # Kinds of objects and their indexes are declared as variables.
       - path: (/kinds\.go$|internal/state/objects/shared/)
         linters: [gochecknoglobals]
