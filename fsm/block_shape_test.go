@@ -3,6 +3,7 @@ package fsm_test
 import (
 	"fmt"
 	"net/netip"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -90,4 +91,22 @@ func TestStoppingFindsEveryFormInItsRole(t *testing.T) {
 		}
 	}
 	fsmtest.Golden(t, "stopping", out.String())
+}
+
+func TestThePageForContributorsHasEveryShapeWithItsEnforcer(t *testing.T) {
+	page, err := os.ReadFile("BLOCKS.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	folders := []string{"enforce", "feature/allvms", "feature/quota", "feature/gate", "feature/filters"}
+	for _, f := range fsmtest.Forms(t) {
+		target := strings.ReplaceAll(f.Target, "vm", "VM")
+		if !slices.ContainsFunc(strings.Split(string(page), "\n"), func(row string) bool {
+			cells := strings.Split(row, " | ")
+			return len(cells) == 5 && strings.Contains(cells[0], "`"+string(f.Block.Shape())+"`") &&
+				slices.Contains(strings.Split(cells[2], ", "), target) && cells[3] == "`"+folders[f.Block.Enforcer()]+"`"
+		}) {
+			t.Errorf("BLOCKS.md has no row for %v, whose shape is %s", f, f.Block.Shape())
+		}
+	}
 }

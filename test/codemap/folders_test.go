@@ -66,6 +66,7 @@ var folders = []folder{
 	{"deploy/fleet/relay", deployment, "simulates delay and packet loss on kernels without netem"},
 
 	{"agent", agent, "creates and connects all parts of a node, and runs the loops between them"},
+	{"agent/enforcing", agent, "makes the node's kernel equal to the replicated state, and gives the receipts of blocks"},
 
 	{"feature/allvms", features, "blocks on all VMs, such as a closed port 25, and their exceptions"},
 	{"feature/response", features, "policies: automatic responses to incidents"},
