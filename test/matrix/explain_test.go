@@ -1,6 +1,7 @@
 package matrix_test
 
 import (
+	"encoding/json"
 	"log/slog"
 	"net/netip"
 	"slices"
@@ -108,11 +109,21 @@ func sampleOf(shape fsm.Shape) fsm.Terms {
 func enforceFeatures(t *testing.T, b *bed, f *fleet) (sync func()) {
 	tables, monitor := nft.NewTables(nft.Options{NetNS: b.n1.fd}), links.New(slog.New(slog.DiscardHandler))
 	t.Cleanup(func() { _ = tables.Close() })
-	var macvtaps []links.Link
-	for _, d := range b.devices(b.n1) {
-		macvtaps = append(macvtaps, links.Link{Index: d.Index, Name: d.Name, Kind: "macvtap"})
+	var all []struct {
+		Ifindex  int
+		Ifname   string
+		Linkinfo struct {
+			Kind string `json:"info_kind"`
+		}
 	}
-	monitor.Set(macvtaps...)
+	if err := json.Unmarshal([]byte(b.n1.run("", "ip", "-details", "-json", "link")), &all); err != nil {
+		t.Fatal(err)
+	}
+	var present []links.Link // blocks on all VMs must know which veths are the node's own
+	for _, l := range all {
+		present = append(present, links.Link{Index: l.Ifindex, Name: l.Ifname, Kind: l.Linkinfo.Kind})
+	}
+	monitor.Set(present...)
 	clock := time.Now()
 	now := func() time.Time { return clock }
 	node := featuretest.Node(apitest.New(t), feature.Node{DataDir: t.TempDir(), Now: now})
