@@ -107,7 +107,10 @@ linters:
         text: ask for the block's shape
         linters: [forbidigo]
       # by the converters, which copy them into another form,
-      - path: ^(httpapi/wire/|httpapi/api/(block_request|convert)\.go|agent/recovery/lost_record\.go|internal/state/harm/(cases|command|olddata)\.go)
+      - path: ^(httpapi/wire/|httpapi/api/(block_request|convert)\.go|cmd/palisade/internal/apicmd/block_terms\.go)
+        text: ask for the block's shape
+        linters: [forbidigo]
+      - path: (agent/recovery/lost_record|state/harm/(cases|command|olddata)|customermail/effect)\.go
         text: ask for the block's shape
         linters: [forbidigo]
       # and where the kind is only printed, or compared with what a user has typed.
