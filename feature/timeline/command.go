@@ -71,7 +71,11 @@ func (m *Moment) eventText() string {
 		"block_set": "block added", "block_agreed": "block scheduled", "vm_new": "VM appeared", "vm_moved": "VM migrated", "vm_lost": "VM lost",
 		"vm_gone": "VM gone", "owner": "owner changed", "quota_added": "quota extended", "fixed": "customer fixed it", "dns": "DNS changed",
 	}
-	return strings.TrimSpace(cmp.Or(words[m.Type], strings.ReplaceAll(m.Type, "_", " ")) + " " + m.Event)
+	event := strings.TrimSpace(cmp.Or(words[m.Type], strings.ReplaceAll(m.Type, "_", " ")) + " " + m.Event)
+	if m.Effect != nil && m.Effect.Protects {
+		return strings.Replace(event, "block ", "protection ", 1)
+	}
+	return event
 }
 
 func (m *Moment) targetText() string {
@@ -92,13 +96,13 @@ func (m *Moment) targetText() string {
 
 // details lists the fields that the moment has, except those with a column of their own.
 func (m *Moment) details() string {
-	kind := m.Kind
+	kind := cmp.Or(m.What, m.Kind)
 	if strings.HasPrefix(m.Type, "incident_") {
 		kind = language.IncidentName(language.English, kind)
 	}
 	var parts []string
 	for _, field := range [][2]string{
-		{"", kind}, {"", m.What}, {"reason ", m.Reason}, {"policy ", m.Policy}, {"from ", cmp.Or(m.Before, m.Former, m.From)}, {"to ", m.Owner},
+		{"", kind}, {"reason ", m.Reason}, {"policy ", m.Policy}, {"from ", cmp.Or(m.Before, m.Former, m.From)}, {"to ", m.Owner},
 		{"on ", m.Node}, {"", m.Address}, {"", m.Text}, {"note: ", cmp.Or(m.UnblockNote, m.Note)},
 	} {
 		if field[1] != "" {
