@@ -274,3 +274,16 @@ func TestForgettingAVM(t *testing.T) {
 		t.Error("the block does not say that its VM is gone")
 	}
 }
+
+func TestAWarningSaysWhatTheBlockDoes(t *testing.T) {
+	for terms, want := range map[string]string{
+		`"kind":"gate"`: "this protects nobody", `"kind":"ports","ports":["tcp/25"]`: "this restricts nobody", `"kind":"drop"`: "this cuts nobody",
+	} {
+		f := newFleet(t)
+		f.Apply(fsm.DeclareVM{ID: "unseen"})
+		added := request{method: "POST", path: "/v1/blocks", body: `{"target":{"vm":"unseen"},` + terms + `}`}
+		if b := decode[wire.Block](t, newServer(t, f).do(t, added), 201); !strings.Contains(b.Warning, want) {
+			t.Errorf("%s: the warning is %q, want %q", terms, b.Warning, want)
+		}
+	}
+}

@@ -24,7 +24,7 @@ func (c *comparison) vms() {
 		if _, guarded := unheld[vm.ID]; !guarded {
 			own, owners = on(fsm.Target{VM: vm.ID}), on(fsm.Target{Account: vm.Owner})
 		}
-		restricted := len(own)+len(owners) > 0 // blocks with peers also apply to protected VMs
+		restricted := len(own)+len(owners) > 0 // filters also apply to protected VMs
 		own, owners = append(own, on(fsm.Target{ToVM: vm.ID})...), append(owners, on(fsm.Target{ToAccount: vm.Owner})...)
 		blocks := slices.Concat(own, owners)
 		restored, known := c.to.VM(vm.ID)

@@ -195,7 +195,7 @@ func (c *expectCmd) Run(ctx context.Context, t console.Terminal) error {
 	if t.JSON() || out.Expected == nil {
 		return t.PrintJSON(out)
 	}
-	if out.Restriction != nil {
+	if out.Restriction != nil && !out.Restriction.OnlyProtects {
 		t.Note("the VM is still %s; see: palisade vm show %s\n", out.Restriction.Text(), out.VM)
 	}
 	return t.PrintText("incident " + out.ID + " is expected: " + expectedText(out.Kind, out.Expected) + "\n")

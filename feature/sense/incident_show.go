@@ -15,6 +15,7 @@ import (
 	"time"
 	"unicode"
 
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/language"
 	"github.com/palisade/palisade/internal/util/console"
@@ -137,7 +138,11 @@ func (d *Detailed) text(kindName string) string {
 		}
 	}
 	for _, b := range d.Blocks {
-		line("blocked", "%s, %s by %s, since %s: %s", b.Block, b.Kind, b.By, text.Time(b.Since), b.Reason)
+		label := "blocked"
+		if b.Kind == string(fsm.Gate) { // filters are not listed here
+			label = "protected"
+		}
+		line(label, "%s, %s by %s, since %s: %s", b.Block, b.Kind, b.By, text.Time(b.Since), b.Reason)
 	}
 	if len(d.Blocks) == 0 {
 		line("blocked", "%s", yesNo(d.Blocked && incident.IsQuota(d.Kind)))

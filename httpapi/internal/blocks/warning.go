@@ -137,13 +137,14 @@ func cutsNobody(v *fsm.View, b *fsm.Block) string {
 	case b.Target.VM == "":
 		return ""
 	case !known:
-		return fmt.Sprintf("VM %s is not known any more: this cuts nobody unless it comes back", b.Target.VM)
+		return fmt.Sprintf("VM %s is not known any more: this %s nobody unless it comes back", b.Target.VM, verbFor(b))
 	case vm.State == fsm.VMGone:
-		text = fmt.Sprintf("VM %s is gone: this cuts nobody unless it comes back", vm.ID)
+		text = fmt.Sprintf("VM %s is gone: this %s nobody unless it comes back", vm.ID, verbFor(b))
 	case vm.State == fsm.VMDeclared && !vm.Identified():
-		text = fmt.Sprintf("VM %s was never seen on a node and has no address: this cuts nobody yet", vm.ID)
+		text = fmt.Sprintf("VM %s was never seen on a node and has no address: this %s nobody yet", vm.ID, verbFor(b))
 	case vm.State == fsm.VMDeclared && len(v.ExclusiveAddresses(vm)) == 0:
-		text = fmt.Sprintf("VM %s was never seen on a node, and other machines may have its addresses: this cuts nobody yet", vm.ID)
+		text = fmt.Sprintf("VM %s was never seen on a node, and other machines may have its addresses: this %s nobody yet",
+			vm.ID, verbFor(b))
 	default:
 		return ""
 	}
@@ -151,6 +152,17 @@ func cutsNobody(v *fsm.View, b *fsm.Block) string {
 		text += fmt.Sprintf("; the VM named %s is %s now", now.Name, now.ID)
 	}
 	return text
+}
+
+// verbFor says in one word what a block does to a VM.
+func verbFor(b *fsm.Block) string {
+	switch {
+	case b.Protects():
+		return "protects"
+	case b.CutsOff():
+		return "cuts"
+	}
+	return "restricts"
 }
 
 // withoutPage says that a redirect shows no page for a VM, because none of its addresses is certain. It returns "" for other blocks.
@@ -198,7 +210,7 @@ func cutWith(v *fsm.View, b *fsm.Block) string {
 }
 
 func alsoCut(names []string, b *fsm.Block) string {
-	return fmt.Sprintf("this also cuts %s, because of addresses shared with %s", strings.Join(names, ", "), b.Target)
+	return fmt.Sprintf("this also %s %s, because of addresses shared with %s", verbFor(b), strings.Join(names, ", "), b.Target)
 }
 
 // similarAccounts returns at most five owners of VMs with similar ids, the most similar first.

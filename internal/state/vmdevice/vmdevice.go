@@ -30,9 +30,14 @@ func CoversProxies(b *fsm.Block) bool {
 func Bypass(devices []fsm.Device, b *fsm.Block) string {
 	for _, d := range devices {
 		switch {
+		case d.Unenforceable != "" && b.Protects():
+			return fmt.Sprintf("its device %s can't be protected: %s", describe(d), d.Unenforceable)
 		case d.Unenforceable != "":
 			return fmt.Sprintf("its device %s can't be blocked: %s", describe(d), d.Unenforceable)
-		case !d.Idle && !CoversProxies(b) && carriesTrafficOf(d, b):
+		case d.Idle || CoversProxies(b) || !carriesTrafficOf(d, b):
+		case b.Protects():
+			return fmt.Sprintf("this protection does not apply to its device %s; set nat=true", describe(d))
+		default:
 			return fmt.Sprintf("this kind of block does not apply to its device %s; block the VM itself, or set nat=true", describe(d))
 		}
 	}
