@@ -45,7 +45,7 @@ func (c *Cluster) proposeBelowFloor(ctx context.Context, cmd fsm.Command) (fsm.R
 	if err := c.raise(ctx); err != nil {
 		return fsm.Result{}, fmt.Errorf("%w: raise the log to format %d: %s", fsm.ErrUnavailable, fsm.Floor, err.Error())
 	}
-	if view := c.store.View(); view.HeldBelowFloor() {
+	if view := c.store.View(); view.WaitsBelowFloor() {
 		if refused := view.Readable(cmd.Op); refused != nil {
 			return fsm.Result{Err: refused}, nil //nolint:nilerr // a refusal is a result
 		}
@@ -65,7 +65,7 @@ func (c *Cluster) raise(ctx context.Context) error {
 		return ctx.Err()
 	}
 	view := c.store.View()
-	if old := view.BelowFloor(); view.HeldBelowFloor() && len(old) == 1 && old[0].ID == c.id { // our stored version is outdated
+	if old := view.BelowFloor(); view.WaitsBelowFloor() && len(old) == 1 && old[0].ID == c.id { // our stored version is outdated
 		self := *old[0]
 		self.Version, self.Format = c.opts.Version, fsm.Format
 		if _, err := c.proposeRepeatable(ctx, fsm.PutNode{Node: self}); err != nil {

@@ -17,13 +17,13 @@ const FloorRelease = "0.11.0"
 // BelowFloor returns the members whose builds do not read Floor.
 func (v *View) BelowFloor() []*Node { return v.behind(Floor) }
 
-// HeldBelowFloor reports whether the log can't be raised to Floor yet, because of the members that BelowFloor returns.
-func (v *View) HeldBelowFloor() bool { return v.Writes() < Floor && len(v.BelowFloor()) > 0 }
+// WaitsBelowFloor reports whether the log can't be raised to Floor yet, because of the members that BelowFloor returns.
+func (v *View) WaitsBelowFloor() bool { return v.Writes() < Floor && len(v.BelowFloor()) > 0 }
 
 // RaiseDue reports whether the log is below Floor although all members read it.
 func (v *View) RaiseDue() bool { return v.Writes() < Floor && len(v.BelowFloor()) == 0 }
 
-// refusedBelowFloor returns the refusal of an op in a log that is held below Floor.
+// refusedBelowFloor returns the refusal of an op in a log that waits below Floor.
 func (v *View) refusedBelowFloor() *Error {
 	return &Error{CodeUpgrade, "", fmt.Sprintf("this version can't do that while nodes run a release before %s: %s; "+
 		"upgrade them to %[1]s first, or retire them; nothing was written", FloorRelease, describeBuilds(v.BelowFloor()))}

@@ -76,7 +76,7 @@ func (v *View) Readable(op Op) *Error {
 // An entry that a node can't read would halt its state machine, so the leader asks before it appends one.
 func (v *View) ReadableFormat(op Op, needed uint32) *Error {
 	writes := v.Writes()
-	if v.HeldBelowFloor() && (needed > writes || !admitsBelowFloor(op)) {
+	if v.WaitsBelowFloor() && (needed > writes || !admitsBelowFloor(op)) {
 		return v.refusedBelowFloor()
 	}
 	if needed <= writes {

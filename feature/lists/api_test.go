@@ -395,7 +395,7 @@ func TestABrokenFileDoesNotOpenABlock(t *testing.T) {
 		"JSON without entries": {method: "PUT", path: "/v1/lists/drop", body: `{"prefixes":[]}`},
 	} {
 		p := refused(t, s, q, 409, wire.CodeConflict)
-		if !strings.Contains(p.Detail, "block b1 holds the list") || !strings.Contains(p.Detail, "force=true") {
+		if !strings.Contains(p.Detail, "block b1 uses the list") || !strings.Contains(p.Detail, "force=true") {
 			t.Errorf("%s: %s", what, p.Detail)
 		}
 		dry := q

@@ -29,7 +29,7 @@ func broken(v *fsm.View, name string, set fsm.PrefixSet, text *parser) (found ob
 			found = append(found, conflict(reason))
 		}
 		if living := v.LivingIn(old, set); living != "" && !b.IsFilter() {
-			found = append(found, conflict(fmt.Sprintf("block %s holds the list, and the new content has %s", b.ID, living)))
+			found = append(found, conflict(fmt.Sprintf("block %s uses the list, and the new content has %s", b.ID, living)))
 		}
 	}
 	return found
@@ -92,7 +92,7 @@ func loss(v *fsm.View, user *fsm.Block, updated fsm.PrefixSet, text *parser) str
 	if updated.Hash() == old.Hash() {
 		return ""
 	}
-	blocked := fmt.Sprintf("block %s holds the list, which has %s, and the new content ", user.ID, entryCount(old.Len()))
+	blocked := fmt.Sprintf("block %s uses the list, which has %s, and the new content ", user.ID, entryCount(old.Len()))
 	if text != nil && text.Fault() != "" {
 		return blocked + text.Fault()
 	}

@@ -54,7 +54,7 @@ func (h *heartbeat) round(ctx context.Context) (time.Duration, error) {
 
 // whySilent returns why the fleet may be unable to send notifications, "" if there is no such reason.
 func whySilent(n *feature.Node) string {
-	if n.View().HeldBelowFloor() {
+	if n.View().WaitsBelowFloor() {
 		return "nodes run a release before " + fsm.FloorRelease
 	}
 	return n.Doubt()

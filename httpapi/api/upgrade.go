@@ -14,7 +14,7 @@ const defaultFinishAfter = "7d"
 // UpgradeOf returns how far an upgrade of the fleet is, and when it becomes final by itself.
 func UpgradeOf(v *fsm.View) wire.Upgrade {
 	u := v.Upgrade()
-	if v.HeldBelowFloor() {
+	if v.WaitsBelowFloor() {
 		u.Behind = v.BelowFloor()
 	}
 	out := wire.Upgrade{State: wire.UpgradeWaiting, Format: u.From, Next: u.To, Behind: []string{}}

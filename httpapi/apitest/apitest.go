@@ -146,7 +146,7 @@ func (f *Fleet) Propose(ctx context.Context, c fsm.Command) (fsm.Result, error) 
 			c.Op = instead
 		}
 	}
-	if f.View().HeldBelowFloor() {
+	if f.View().WaitsBelowFloor() {
 		c.Op = f.View().InLogFormat(c.Op)
 	}
 	if refused := f.View().ReadableFormat(c.Op, fsm.FormatOf(c.Op)); refused != nil {

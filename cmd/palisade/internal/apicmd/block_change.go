@@ -207,8 +207,8 @@ func unconfirmed(b *client.Block) error {
 	if len(b.NotCutOff) > 0 {
 		return notCutOff(b)
 	}
-	if held := stillHeld(b); len(held.VMs) > 0 {
-		return held
+	if enforced := notLifted(b); len(enforced.VMs) > 0 {
+		return enforced
 	}
 	var missing []string
 	for _, u := range b.Unconfirmed {

@@ -70,8 +70,8 @@ func (c *BlockSyncCmd) Run(ctx context.Context, g *cli.Globals, api *client.Clie
 		all = append(all, &cli.UnconfirmedError{Nodes: r.Unconfirmed})
 	}
 	synced := &client.Block{Shape: wire.ShapeDrop, Terms: wire.Terms{Direction: "both"}, StillBlocked: r.StillBlocked, NotCutOff: r.NotCutOff}
-	if held := stillHeld(synced); len(held.VMs) > 0 {
-		all = append(all, held)
+	if enforced := notLifted(synced); len(enforced.VMs) > 0 {
+		all = append(all, enforced)
 	}
 	if len(r.NotCutOff) > 0 {
 		all = append(all, notCutOff(synced))

@@ -110,7 +110,7 @@ func printUnwaited(t console.Terminal, b *client.Block, w client.Written) {
 	} else if b.Unblock == nil && b.State == "active" && r != nil && r.NotInForce != "" {
 		t.Note("palisade: warning: not in force on %s: %s\n", cli.Cell(r.Node), cli.Clean(r.NotInForce))
 	}
-	if held := stillHeld(b); len(held.VMs) > 0 {
-		t.Note("palisade: warning: %s\n", cli.Clean(held.Error()))
+	if enforced := notLifted(b); len(enforced.VMs) > 0 {
+		t.Note("palisade: warning: %s\n", cli.Clean(enforced.Error()))
 	}
 }

@@ -47,14 +47,14 @@ func notCutOff(b *client.Block) cli.NotCutOffError {
 	return cli.NotCutOffError{VMs: b.NotCutOff, Condition: condition(b)}
 }
 
-func stillHeld(b *client.Block) cli.StillHeldError {
-	held := cli.StillHeldError{Condition: condition(b)}
+func notLifted(b *client.Block) cli.NotLiftedError {
+	enforced := cli.NotLiftedError{Condition: condition(b)}
 	for _, vm := range b.StillBlocked {
 		if vm.Why != "" {
-			held.VMs = append(held.VMs, vm)
+			enforced.VMs = append(enforced.VMs, vm)
 		}
 	}
-	return held
+	return enforced
 }
 
 // together returns one block with every VM and node for which the change of one of the blocks is not complete. Each occurs only once.
@@ -98,7 +98,7 @@ func warnStillBlocked(t console.Terminal, results []client.BulkResult) {
 		}
 	}
 	all := together(lifted)
-	for _, text := range []string{stillBlocked(all), stillHeld(all).Error()} {
+	for _, text := range []string{stillBlocked(all), notLifted(all).Error()} {
 		if text != "" {
 			t.Note("palisade: warning: %s\n", cli.Clean(text))
 		}

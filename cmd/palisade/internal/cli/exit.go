@@ -113,7 +113,7 @@ func ExitCode(err error) int {
 		return ExitUsage
 	case HasType[*LiftedError](err):
 		return ExitRefused
-	case HasType[NotCutOffError](err), HasType[StillHeldError](err), HasType[CutsNobodyError](err):
+	case HasType[NotCutOffError](err), HasType[NotLiftedError](err), HasType[CutsNobodyError](err):
 		return ExitNotCutOff
 	case HasType[*UnconfirmedError](err):
 		return ExitUnconfirmed
@@ -288,13 +288,13 @@ func (e *RefusedError) Error() string {
 // Unwrap gives the first refusal.
 func (e *RefusedError) Unwrap() error { return e.First }
 
-// StillHeldError says that a block is lifted, but that the nodes of VMs may still enforce it. The result was printed.
-type StillHeldError struct {
+// NotLiftedError says that a block is lifted, but that the nodes of VMs may still enforce it. The result was printed.
+type NotLiftedError struct {
 	VMs       []client.StillBlocked
 	Condition string // as in NotCutOffError
 }
 
-func (e StillHeldError) Error() string {
+func (e NotLiftedError) Error() string {
 	var lines []string
 	for _, vm := range e.VMs {
 		lines = append(lines, fmt.Sprintf("%s may still be %s: it runs on %s; %s", cmp.Or(vm.Name, vm.VM), e.Condition, vm.Node, vm.Why))
