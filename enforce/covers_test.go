@@ -18,6 +18,7 @@ func TestABlockStopsEveryPacketOfOneThatItCovers(t *testing.T) {
 	addresses := []netip.Addr{netip.MustParseAddr(fsmtest.FormAddress), netip.MustParseAddr(private)}
 	nics := []fsm.NIC{{Tap: "tap0", MAC: fsm.MAC{2, 0, 0, 0, 0, 1}, Addresses: addresses}}
 	s.Apply(fsm.ObserveVM{ID: fsmtest.FormVM, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, NICs: nics})
+	s.Apply(fsm.Network{Prefix: netip.MustParsePrefix("10.0.0.0/8")}.Put())
 	s.Apply(fsm.PutProtected{Prefix: netip.MustParsePrefix("198.51.100.99/32")})
 	local := enforce.Local{Node: "n1", PagePort: 8081}
 	local.NICs = local.NICs.With(fsmtest.FormVM, nics)

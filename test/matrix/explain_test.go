@@ -43,6 +43,8 @@ func TestExplainAgreesWithPacketsForEveryShape(t *testing.T) {
 		if terms.Shape() != shape {
 			t.Fatalf("the sample of %s has the shape %s", shape, terms.Shape())
 		}
+		// For the shapes that care, the bed's IPv4 traffic is private and its IPv6 traffic public.
+		f.commit(nil, fsm.Network{Prefix: netip.MustParsePrefix("10.0.0.0/8"), Shared: !terms.SparesPrivateTraffic()}.Put())
 		var onEach []fsm.Op
 		for _, p := range topologies {
 			target := fsm.Target{VM: vmID(p, "blocked")}
@@ -110,18 +112,25 @@ func enforceFeatures(t *testing.T, b *bed, f *fleet) (sync func()) {
 	tables, monitor := nft.NewTables(nft.Options{NetNS: b.n1.fd}), links.New(slog.New(slog.DiscardHandler))
 	t.Cleanup(func() { _ = tables.Close() })
 	var all []struct {
-		Ifindex  int
-		Ifname   string
-		Linkinfo struct {
-			Kind string `json:"info_kind"`
+		Ifindex        int
+		Ifname, Master string
+		Linkinfo       struct {
+			Kind       string `json:"info_kind"`
+			MasterKind string `json:"info_slave_kind"`
 		}
 	}
 	if err := json.Unmarshal([]byte(b.n1.run("", "ip", "-details", "-json", "link")), &all); err != nil {
 		t.Fatal(err)
 	}
-	var present []links.Link // blocks on all VMs must know which veths are the node's own
+	index := map[string]int{}
 	for _, l := range all {
-		present = append(present, links.Link{Index: l.Ifindex, Name: l.Ifname, Kind: l.Linkinfo.Kind})
+		index[l.Ifname] = l.Ifindex
+	}
+	var present []links.Link // features must know which veths are the node's own, and which are bridged
+	for _, l := range all {
+		present = append(present, links.Link{
+			Index: l.Ifindex, Name: l.Ifname, Kind: l.Linkinfo.Kind, Master: index[l.Master], MasterKind: l.Linkinfo.MasterKind,
+		})
 	}
 	monitor.Set(present...)
 	clock := time.Now()
@@ -154,7 +163,7 @@ type probe struct {
 
 func compareWithExplain(t *testing.T, b *bed, f *fleet, topologies []*topology, block *fsm.Block) {
 	t.Helper()
-	const burst = 40 // more than the lowest limit lets pass at once
+	const burst = 20 // more than the lowest limit lets pass at once
 	probes := []probe{
 		{segment(22, syn, false), fsm.Packet{Protocol: protoTCP, DstPort: 22}},
 		{segment(8080, syn, false), fsm.Packet{Protocol: protoTCP, DstPort: 8080}},
@@ -162,34 +171,40 @@ func compareWithExplain(t *testing.T, b *bed, f *fleet, topologies []*topology, 
 		{datagram(4000, 53, false), fsm.Packet{Protocol: protoUDP, SrcPort: 4000, DstPort: 53}},
 		{datagram(4001, 2000, true), fsm.Packet{Protocol: protoUDP, SrcPort: 4001, DstPort: 2000}},
 	}
-	verdicts, wrong := map[fsm.Verdict]int{}, 0
+	var shots []shot
 	for _, v6 := range []bool{false, true} {
 		for _, probe := range probes {
 			list, _ := cells(topologies, environment{}, []kind{wrapping{v6: v6}.kind(probe.message)})
 			for _, c := range slices.DeleteFunc(list, func(c cell) bool { return c.role == far }) { // only the first node is asked
 				from, to := c.ends(c.topology.blocked)
 				p := probe.question
-				if p.Src, p.Dst = from.v4, to.v4; v6 {
+				p.Src, p.Dst = from.v4, to.v4
+				if v6 {
 					p.Src, p.Dst = from.v6, to.v6
 				}
-				e := enforce.Explain(f.store.View(), f.nodes[0].local, p)
-				sent := 1
-				if e.Verdict == fsm.VerdictLimit || e.Verdict == fsm.VerdictPass && block.Rate.Packets > 0 {
-					sent = burst
-				}
-				arrived := b.arrivals(c, sent)
-				verdicts[e.Verdict]++
-				if !agrees(e.Verdict, sent, arrived) {
-					if wrong++; wrong <= 10 {
-						t.Errorf("%s on %s, %v: %d of %d packets arrived, but explain says %s (%s)",
-							block.Shape(), block.Target, c, arrived, sent, e.Verdict, e.Why)
-					}
-				}
+				shots = append(shots, shot{cell: c, explained: enforce.Explain(f.store.View(), f.nodes[0].local, p)})
 			}
 		}
 	}
+	sent := 1
+	if block.Rate.Packets > 0 {
+		sent = burst
+	}
+	b.fire(shots, sent)
+	verdicts, wrong := map[fsm.Verdict]int{}, 0
+	for _, s := range shots {
+		verdicts[s.explained.Verdict]++
+		if agrees(s.explained.Verdict, sent, s.arrived) {
+			continue
+		}
+		wrong++
+		if wrong <= 10 {
+			t.Errorf("%s on %s, %v: %d of %d packets arrived, but explain says %s (%s)",
+				block.Shape(), block.Target, s.cell, s.arrived, sent, s.explained.Verdict, s.explained.Why)
+		}
+	}
 	t.Logf("%s on %s: %v, %d wrong", block.Shape(), block.Target, verdicts, wrong)
-	if delete(verdicts, fsm.VerdictPass); len(verdicts) == 0 {
+	if verdicts[fsm.VerdictPass] == len(shots) {
 		t.Errorf("%s on %s has stopped nothing", block.Shape(), block.Target)
 	}
 }
@@ -207,14 +222,29 @@ func agrees(v fsm.Verdict, sent, arrived int) bool {
 	return false
 }
 
-// arrivals sends the packet of a cell several times, from or to the blocked guest, and returns how many have arrived.
-func (b *bed) arrivals(c cell, times int) int {
-	b.shots++
+// shot is a cell, with what explain says of its packet, and how many copies of that have arrived.
+type shot struct {
+	cell      cell
+	explained fsm.Explanation
+	arrived   int
+}
+
+// fire sends the packet of each shot several times, from or to the blocked guest, and counts those that arrive.
+func (b *bed) fire(shots []shot, times int) {
+	const atOnce = 200 // as many as walk sends
 	onOneCPU(b.t, func() {
-		for range times {
-			b.send(c, c.topology.blocked, b.shots)
+		for part := range slices.Chunk(shots, atOnce/times) {
+			first := b.shots + 1
+			for _, s := range part {
+				b.shots++
+				for range times {
+					b.send(s.cell, s.cell.topology.blocked, b.shots)
+				}
+			}
+			b.settle()
+			for i := range part {
+				part[i].arrived = b.received(part[i].cell, part[i].cell.topology.blocked, first+uint32(i))
+			}
 		}
-		b.settle()
 	})
-	return b.received(c, c.topology.blocked, b.shots)
 }
