@@ -17,8 +17,8 @@ import (
 	"github.com/palisade/palisade/test/rig"
 )
 
-// held is a JavaScript expression: the map shows a VM as blocked.
-func held(vm string) string { return fmt.Sprintf(`document.querySelector('[data-vm=%q].held')`, vm) }
+// shownBlocked is a JavaScript expression: the map shows a VM as blocked.
+func shownBlocked(vm string) string { return fmt.Sprintf(`document.querySelector('[data-vm=%q].blocked')`, vm) }
 
 // on is a JavaScript expression: the map shows a VM on a node, and no migration of it.
 func on(vm, node string) string {
@@ -91,11 +91,11 @@ func TestAnAdminBlocksAGuest(t *testing.T) {
 	b.click("Close")
 	b.until("the guest's page says that it is cut off", `document.querySelector('h1 [data-restriction=full]')`)
 	b.visit("/")
-	b.until("the overview shows the guest as blocked", held(vm))
+	b.until("the overview shows the guest as blocked", shownBlocked(vm))
 	b.liftBlock(blocks[0].ID)
 	f.Passing(victims)
 	b.visit("/")
-	b.until("the overview shows the guest as free", on(vm, "node-1")+" && !"+held(vm))
+	b.until("the overview shows the guest as free", on(vm, "node-1")+" && !"+shownBlocked(vm))
 	f.Lossless(innocents)
 	b.quiet()
 }
@@ -126,7 +126,7 @@ func TestSlowAColleagueFollowsABlock(t *testing.T) {
 	f.Passing(victims)
 	made, at := l.Block(t, "node-1", client.Target{VM: "guest1"})
 	block := made.ID
-	colleague.until("the colleague on another node sees it", held(vm))
+	colleague.until("the colleague on another node sees it", shownBlocked(vm))
 
 	b.visit("/blacklist/" + block)
 	b.job("to make a block last longer", 3, func() {
@@ -155,12 +155,12 @@ func TestSlowAColleagueFollowsABlock(t *testing.T) {
 	l.Move(t, "guest1", "node-3")
 	for _, x := range []*tab{b, colleague} {
 		x.until("the guest has moved on the picture", on(vm, "node-3"))
-		x.until("it is still blocked", held(vm))
+		x.until("it is still blocked", shownBlocked(vm))
 	}
 	f.Silent(victims, at)
 	b.liftBlock(block)
 	f.Passing(victims)
-	colleague.until("the colleague sees that it is free", "!"+held(vm))
+	colleague.until("the colleague sees that it is free", "!"+shownBlocked(vm))
 	for _, x := range []*tab{b, colleague} {
 		var same bool
 		if x.js(`window.same === 1`, &same); !same {
@@ -199,9 +199,9 @@ func TestSlowAPageSaysThatItsNodeIsCutOff(t *testing.T) {
 		t.Fatal(err)
 	}
 	b.until("the banner goes", `!document.querySelector('[data-banner=quorum]')`)
-	b.until("what happened meanwhile is shown", held(vm))
+	b.until("what happened meanwhile is shown", shownBlocked(vm))
 	l.Lift(t, st.Leader, block.ID)
-	b.until("and what happens since", "!"+held(vm))
+	b.until("and what happens since", "!"+shownBlocked(vm))
 	b.quiet()
 
 	if err := l.KillAgent(t.Context(), node, 15); err != nil {
@@ -219,7 +219,7 @@ func TestSlowAPageSaysThatItsNodeIsCutOff(t *testing.T) {
 	}
 	b.until("the page comes back by itself", `!document.querySelector('[data-banner]')`)
 	block, _ = l.Block(t, st.Leader, client.Target{VM: "guest2"})
-	b.until("and follows", held(vm))
+	b.until("and follows", shownBlocked(vm))
 	l.Lift(t, st.Leader, block.ID)
 }
 

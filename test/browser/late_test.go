@@ -79,21 +79,21 @@ func TestSlowAPageMissesNoEvent(t *testing.T) {
 	frames := `new Promise(r => requestAnimationFrame(() => requestAnimationFrame(() => r(true))))`
 
 	block, _ := l.Block(t, "node-1", client.Target{VM: "guest2"})
-	b.until("the guest is held", held(vm))
+	b.until("the guest is blocked", shownBlocked(vm))
 	h := b.hold("*/v1/vms*", fetch.RequestStageResponse)
 	stir()
 	h.next("the page reads the VMs after a block")
 	l.Lift(t, "node-1", block.ID)
 	b.until("the page hears of the lift while it reads", heardOf(block.ID, "Unblock"))
 	h.release()
-	b.until("the guest is free, though the answer was of before", "!"+held(vm))
+	b.until("the guest is free, though the answer was of before", "!"+shownBlocked(vm))
 
 	block, _ = l.Block(t, "node-1", client.Target{VM: "guest2"})
-	b.until("the guest is held again", held(vm))
+	b.until("the guest is blocked again", shownBlocked(vm))
 	h = b.hold("*/v1/vms*", fetch.RequestStageRequest)
 	l.Lift(t, "node-1", block.ID)
 	h.release(fetch.FailRequest(h.next("the page reads the VMs after a lift"), network.ErrorReasonConnectionReset))
-	b.until("the guest is free, though the reading failed", "!"+held(vm))
+	b.until("the guest is free, though the reading failed", "!"+shownBlocked(vm))
 
 	b.until("the guest is where it began", on(vm, home))
 	h = b.hold("*/v1/vms*", fetch.RequestStageResponse)

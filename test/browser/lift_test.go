@@ -23,12 +23,12 @@ func TestSlowALiftSaysWhatStaysBlocked(t *testing.T) {
 	b.visit("/blacklist/" + abuse.ID)
 	b.click("Unblock " + abuse.ID)
 	b.until("it names the guest", says("dialog[open] [data-lift-target]", "guest4"))
-	b.until("it says what stays", says("dialog[open] [data-still-held] a[href$="+unpaid.Block.ID+"]", "for an unpaid bill"))
+	b.until("it says what stays", says("dialog[open] [data-still-blocked] a[href$="+unpaid.Block.ID+"]", "for an unpaid bill"))
 	b.confirm("Unblock")
 	b.until("it is out of every kernel", `document.querySelector('dialog [data-receipts=complete]')`)
 	b.click("Close")
 	b.visit("/")
-	b.until("the VM is still blocked", held(vm))
+	b.until("the VM is still blocked", shownBlocked(vm))
 	b.visit("/blacklist/" + unpaid.Block.ID)
 	b.click("Unblock " + unpaid.Block.ID)
 	b.until("it says that nothing else does", `document.querySelector('dialog[open] [data-freed]')`)
@@ -36,7 +36,7 @@ func TestSlowALiftSaysWhatStaysBlocked(t *testing.T) {
 	b.until("it is out of every kernel", `document.querySelector('dialog [data-receipts=complete]')`)
 	b.click("Close")
 	b.visit("/")
-	b.until("the VM is free", "!"+held(vm))
+	b.until("the VM is free", "!"+shownBlocked(vm))
 	b.quiet()
 }
 
@@ -74,7 +74,7 @@ func TestSlowChangesWaitForADeadNode(t *testing.T) {
 	b.until("the list of blocks names the node",
 		fmt.Sprintf(`document.querySelector('[data-block=%q] [data-waits]')?.innerText.includes(%q)`, blocked.ID, g.Node))
 	b.visit("/vms/" + vm)
-	b.until("the VM is not shown as free", `document.querySelector('[data-not-lifted]') && document.querySelector('[data-still-held]')`)
+	b.until("the VM is not shown as free", `document.querySelector('[data-not-lifted]') && document.querySelector('[data-still-blocked]')`)
 	if err := l.StartAgent(t.Context(), g.Node); err != nil {
 		t.Fatal(err)
 	}

@@ -181,7 +181,7 @@ func (l *outcomeLab) checkViews(focus string) {
 	l.tab.visit("/")
 	for _, g := range l.guests[:2] { // the map's own test covers a dead node
 		l.tab.until("the map agrees with the packets of "+g, fmt.Sprintf(`document.querySelector('[data-vm=%q]') && !!(%s) === %t`,
-			l.ids[g], held(l.ids[g]), slices.Contains(packets[g], false)))
+			l.ids[g], shownBlocked(l.ids[g]), slices.Contains(packets[g], false)))
 	}
 	var r wire.Restriction
 	l.must(l.Clients["node-1"].Get(l.t.Context(), "/v1/restriction", url.Values{"address": {stranger.String()}}, &r))

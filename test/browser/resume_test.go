@@ -72,7 +72,7 @@ func TestSlowAPageBeginsAnewAfterARestore(t *testing.T) {
 	command(ctx, t, l, "node-1", "backup", "--out", backup, "--passphrase-file", pass)
 	lost, _ := l.Block(t, "node-1", client.Target{VM: "guest2"})
 	vm1, vm2 := id(t, l, "guest1"), id(t, l, "guest2")
-	b.until("both are blocked on the picture", held(vm1)+" && "+held(vm2))
+	b.until("both are blocked on the picture", shownBlocked(vm1)+" && "+shownBlocked(vm2))
 	b.js(`(window.same = 1, true)`, new(bool))
 
 	for _, n := range l.Nodes() {
@@ -92,7 +92,7 @@ func TestSlowAPageBeginsAnewAfterARestore(t *testing.T) {
 	}
 	b.until("the page comes back, and says that it began anew",
 		`document.querySelector('[data-banner=restored]') && !document.querySelector('[data-banner=lost]')`)
-	b.until("it shows what was restored, and nothing else", held(vm1)+" && !"+held(vm2))
+	b.until("it shows what was restored, and nothing else", shownBlocked(vm1)+" && !"+shownBlocked(vm2))
 	b.until("it says why", `document.querySelector('[data-banner=restored]').innerText.includes('was restored')`)
 	b.until("nothing of the lost time is left", fmt.Sprintf(`!document.querySelector('main').innerHTML.match(/\b%s\b/)`, lost.ID))
 	b.until("the node says what its kernel still holds", `document.querySelector('main').innerText.includes('from before epoch 2')`)
@@ -119,7 +119,7 @@ func TestSlowAPageBeginsAnewAfterARestore(t *testing.T) {
 		fmt.Sprintf(`document.querySelector('tr[data-block=%s]') && !document.querySelector('tr[data-block=%s]')`, kept.ID, lost.ID))
 	b.visit("/")
 	block, _ := l.Block(t, "node-2", client.Target{VM: "guest3"})
-	b.until("and it follows what happens now", held(id(t, l, "guest3")))
+	b.until("and it follows what happens now", shownBlocked(id(t, l, "guest3")))
 	if block.ID == lost.ID {
 		t.Errorf("the new block has the id %s, which belonged to a block that the restore removed", lost.ID)
 	}

@@ -133,9 +133,9 @@ func TestSlowALogNamesWhatToBlock(t *testing.T) {
 	})
 	b.click("Close")
 	b.visit("/")
-	b.until("the guest is blocked", held(vm))
+	b.until("the guest is blocked", shownBlocked(vm))
 	b.click("Undo")
-	b.until("the guest is free", "!"+held(vm))
+	b.until("the guest is free", "!"+shownBlocked(vm))
 	b.quiet()
 }
 

@@ -8,7 +8,7 @@ export interface Choice {
   target: Target;
   name: string;
   hint: string;
-  held: boolean;
+  blocked: boolean;
   /** The words around it in the pasted text. */
   context?: string | undefined;
   /** An address that is not ours. */
@@ -28,7 +28,7 @@ export interface Pasted {
 function choiceOf(i: NamedThing): Choice {
   const id = short(targetOf(i.target).id);
   const hint = [i.text === i.name || i.text === id ? '' : i.text, i.owner].filter(Boolean).join(' · ');
-  return { target: i.target, name: i.name || id, hint, held: i.blocked, context: i.context, outside: i.outside, on: i.sure };
+  return { target: i.target, name: i.name || id, hint, blocked: i.blocked, context: i.context, outside: i.outside, on: i.sure };
 }
 
 /** The largest text that is sent, a little below the server's limit. */
@@ -48,5 +48,5 @@ export const hasSeveral = (text: string): boolean => /[\s,;]/.test(text.trim());
 /** Like namedIn, but returns hits of a search, from which the user chooses. */
 export async function hitsIn(text: string, signal?: AbortSignal): Promise<Hit[]> {
   const { choices } = await namedIn(text, signal);
-  return choices.map((c) => ({ ...targetOf(c.target), name: c.name, hint: c.hint, held: c.held }));
+  return choices.map((c) => ({ ...targetOf(c.target), name: c.name, hint: c.hint, blocked: c.blocked }));
 }

@@ -16,7 +16,7 @@ export interface Hit {
   id: string;
   name: string;
   hint: string;
-  held: boolean;
+  blocked: boolean;
   /** Only a label matches. Customers choose labels, so such a hit is never preselected as a target. */
   byLabel?: boolean;
   /** Of a VM. */
@@ -43,14 +43,14 @@ function vmHit(v: VM, q: string): Hit {
   const gone = v.state === 'gone' ? t().vmStates.gone : '';
   const hint = [gone, v.addresses.slice(0, 2).map(short).join(', '), labelled(v.owner, v.owner_label)].filter(Boolean).join(' · ');
   const byLabel = needsLabel(q, [v.label, v.owner_label], [v.id, v.name, v.owner, ...v.addresses]);
-  return { kind: 'vm', id: v.id, name: vmTitle(v), hint, byLabel, held: v.blocked, addresses: v.addresses };
+  return { kind: 'vm', id: v.id, name: vmTitle(v), hint, byLabel, blocked: v.blocked, addresses: v.addresses };
 }
 
 function pastHit(had: Tenancy): Hit {
   const day = (at: string) => local(at, language.lang);
   const hint = `${had.earlier ? '' : day(had.from)} – ${had.until ? day(had.until) : t().past.now}`;
   const name = [had.owner, had.name || had.vm].filter(Boolean).join(' · ');
-  return { kind: 'past', id: had.owner ?? '', name, hint, held: false, vm: had.until ? undefined : had.vm };
+  return { kind: 'past', id: had.owner ?? '', name, hint, blocked: false, vm: had.until ? undefined : had.vm };
 }
 
 /** Finds who had an address at a time. It never falls back to the present owner, who may be another customer. */
@@ -82,16 +82,16 @@ export async function find(q: string, signal?: AbortSignal): Promise<Hits> {
   const r = await search(q, signal);
   const hits = [
     ...r.vms.map((v) => vmHit(v, q)),
-    ...r.addresses.map((a): Hit => ({ kind: 'prefix', id: a.prefix, name: short(a.prefix), hint: a.vms.join(', '), held: a.blocks.length > 0 })),
+    ...r.addresses.map((a): Hit => ({ kind: 'prefix', id: a.prefix, name: short(a.prefix), hint: a.vms.join(', '), blocked: a.blocks.length > 0 })),
     ...r.addresses.flatMap((a) => (a.had ?? []).map(pastHit)),
     ...r.accounts.map((a): Hit => ({
-      kind: 'account', id: a.id, name: labelled(a.id, a.label), hint: t().map.vms(String(a.vms)), held: false,
+      kind: 'account', id: a.id, name: labelled(a.id, a.label), hint: t().map.vms(String(a.vms)), blocked: false,
       byLabel: !a.id.toLowerCase().includes(q.trim().toLowerCase()),
     })),
-    ...(r.services ?? []).map((s): Hit => ({ kind: 'service', service: s.kind, id: s.name, name: s.name, hint: [s.hosts?.[0], s.account].filter(Boolean).join(' · '), held: false })),
-    ...r.lists.map((l): Hit => ({ kind: 'list', id: l.name, name: l.name, hint: '', held: false })),
-    ...r.nodes.map((n): Hit => ({ kind: 'node', id: n.id, name: n.name || n.id, hint: n.name && n.name !== n.id ? n.id : '', held: false })),
-    ...r.blocks.map((b): Hit => ({ kind: 'block', id: b.id, name: b.id, hint: [nameOf(b), b.reason].join(' · '), held: b.state === 'active' })),
+    ...(r.services ?? []).map((s): Hit => ({ kind: 'service', service: s.kind, id: s.name, name: s.name, hint: [s.hosts?.[0], s.account].filter(Boolean).join(' · '), blocked: false })),
+    ...r.lists.map((l): Hit => ({ kind: 'list', id: l.name, name: l.name, hint: '', blocked: false })),
+    ...r.nodes.map((n): Hit => ({ kind: 'node', id: n.id, name: n.name || n.id, hint: n.name && n.name !== n.id ? n.id : '', blocked: false })),
+    ...r.blocks.map((b): Hit => ({ kind: 'block', id: b.id, name: b.id, hint: [nameOf(b), b.reason].join(' · '), blocked: b.state === 'active' })),
   ];
   // "192.0.2.7 alice" is a search for two words if it has hits, but half a date must not find the present owner.
   const asked = r.address_at;
@@ -120,7 +120,7 @@ export function asTarget(h: Hit): Target | null {
 
 /** An address or a prefix as it was typed. */
 export function typedPrefix(q: string): Hit {
-  return { kind: 'prefix', id: q, name: q, hint: '', held: false };
+  return { kind: 'prefix', id: q, name: q, hint: '', blocked: false };
 }
 
 /**

@@ -34,7 +34,7 @@ export async function readMapVMs(signal: AbortSignal): Promise<MapVM[]> {
 }
 
 /** The most urgent first. A scheduled block comes before an active one, because there is still time to prevent it. */
-export const categories = ['incident', 'lost', 'moving', 'pending', 'held', 'run', 'off'] as const;
+export const categories = ['incident', 'lost', 'moving', 'pending', 'blocked', 'run', 'off'] as const;
 type Category = (typeof categories)[number];
 
 /** Each VM is in one category, so that a node's counts add up. */
@@ -42,7 +42,7 @@ function categoryOf(vm: MapVM): Category {
   if (alarm.byVM.has(vm.id)) return 'incident';
   if (vm.state === 'lost') return 'lost';
   if (vm.state === 'migrating') return 'moving';
-  if (vm.level) return 'held';
+  if (vm.level) return 'blocked';
   if (vm.planned) return 'pending';
   return vm.state === 'running' ? 'run' : 'off';
 }
@@ -51,7 +51,7 @@ function categoryOf(vm: MapVM): Category {
 export function lookOf(vm: MapVM): string {
   const category = categoryOf(vm);
   if (!vm.level || category === 'lost') return category;
-  return `${category} held ${vm.level === 'partial' ? 'partly' : ''}`;
+  return `${category} blocked ${vm.level === 'partial' ? 'partly' : ''}`;
 }
 
 export interface NodeSummary {

@@ -1,5 +1,5 @@
 import { t } from './i18n.svelte';
-import { peersText, portText, rateText, visible } from './text';
+import { filterText, portText, rateText, visible } from './text';
 import type { Block, Effect, PolicyResponse, Port, Restriction } from './types';
 
 const isMail = (p: Port) => p.protocol === 'tcp' && (!p.to || p.to === p.from) && [25, 465, 587].includes(p.from ?? 0);
@@ -25,7 +25,7 @@ function effectText(e: Effect): string {
 
 /** Describes the effect of a block on its target: cut off, mail closed, 10 Mbit/s. */
 export function effectOf(b: Pick<Block, 'kind' | 'direction' | 'ports' | 'rate' | 'public_only' | 'new_only' | 'from' | 'except_from'>): string {
-  if (peersText(b)) return peersText(b);
+  if (filterText(b)) return filterText(b);
   if (b.new_only) return t().effects.newOnly;
   if (b.kind === 'redirect' || (b.direction === 'both' && (b.kind === 'drop' || b.kind === 'reject'))) return t().restriction.full;
   return effectText({ kind: b.kind, direction: b.direction, public_only: !!b.public_only, ...(b.ports ? { ports: b.ports } : {}), ...(b.rate ? { rate: b.rate } : {}) });
@@ -42,7 +42,7 @@ export function stopped(r: Restriction): string[] {
 
 /** Describes an effect as a clause of a sentence, for example "outgoing mail is closed". */
 export function clauseOf(e: Effect): string {
-  if (peersText(e)) return peersText(e);
+  if (filterText(e)) return filterText(e);
   const x = t().clauses;
   let text = x.closed[e.direction];
   if (e.new_only) text = x.newOutgoing;

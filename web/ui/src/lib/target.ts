@@ -12,7 +12,7 @@ export function targetOf(t: Target): { kind: 'vm' | 'prefix' | 'account' | 'list
   return { kind: 'prefix', id: t.prefix ?? '' };
 }
 
-/** Whether a target is the traffic to a VM or an account. Its block has peers, and does not restrict the customer. */
+/** Whether a target is the traffic to a VM or an account. Only filters have such a target. */
 export const isIncoming = (t: Target): boolean => !!(t.to_vm ?? t.to_account);
 
 /** A single address without its /32 or /128. */

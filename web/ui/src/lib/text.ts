@@ -1,4 +1,4 @@
-import { peerEffects } from '../texts/peers';
+import { filterEffects } from '../texts/filters';
 import { t } from './i18n.svelte';
 import { short, targetOf } from './target';
 import type { Block, Peers, Port, Rate, VM } from './types';
@@ -62,24 +62,24 @@ export function rateText(r: Rate): string {
   return `${n} ${units[i]}`;
 }
 
-function peersName({ list, prefixes = [] }: Peers): string {
+function sendersName({ list, prefixes = [] }: Peers): string {
   const named = 3;
-  if (list) return peerEffects().list(visible(list, 40));
+  if (list) return filterEffects().list(visible(list, 40));
   return [...prefixes.slice(0, named), ...(prefixes.length > named ? [t().effects.more(prefixes.length - named)] : [])].join(', ');
 }
 
 /** Says what a block with peers does, for example "no packets from 203.0.113.7". It is empty for other blocks. */
-export function peersText(b: Pick<Block, 'from' | 'except_from' | 'ports' | 'new_only'>): string {
-  const texts = peerEffects();
+export function filterText(b: Pick<Block, 'from' | 'except_from' | 'ports' | 'new_only'>): string {
+  const texts = filterEffects();
   const ports = b.ports?.map(portText).join(', ') ?? '';
-  if (b.except_from) return texts.openFor(ports, peersName(b.except_from));
+  if (b.except_from) return texts.openFor(ports, sendersName(b.except_from));
   if (!b.from) return '';
-  return ports ? texts.closedFor(ports, peersName(b.from)) : (b.new_only ? texts.newFrom : texts.from)(peersName(b.from));
+  return ports ? texts.closedFor(ports, sendersName(b.from)) : (b.new_only ? texts.newFrom : texts.from)(sendersName(b.from));
 }
 
 /** Returns the ports, peers, rate or server of a block, as briefly as possible. */
 export function does(b: Pick<Block, 'rate' | 'ports' | 'redirect_to' | 'from' | 'except_from' | 'new_only'>): string {
-  if (peersText(b)) return peersText(b);
+  if (filterText(b)) return filterText(b);
   if (b.rate) return rateText(b.rate);
   if (b.ports?.length) return b.ports.map(portText).join(', ');
   return b.redirect_to ?? '';

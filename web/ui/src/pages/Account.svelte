@@ -126,7 +126,7 @@
           </section>
         {/if}
         {#if fleet.sees('operator')}{#key id}<Contact account={id} />{/key}{/if}
-        {#if fleet.sees('viewer')}<Later load={later.peers} subject={{ account: id }} />{/if}
+        {#if fleet.sees('viewer')}<Later load={later.filters} subject={{ account: id }} />{/if}
         <Allowances of={{ account: id }} quotas={live.value.quotas} onchange={() => live.soon()} />
         {#if fleet.sees('billing')}<CustomerLink account={id} />{/if}
       </div>

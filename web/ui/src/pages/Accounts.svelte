@@ -39,7 +39,7 @@
     {#snippet field()}
       <SearchField label={t().accounts.search} />
     {/snippet}
-    <select aria-label={t().vms.holds} value={blocked} onchange={(e) => router.filter({ blocked: e.currentTarget.value })}>
+    <select aria-label={t().vms.restriction} value={blocked} onchange={(e) => router.filter({ blocked: e.currentTarget.value })}>
       {#each Object.entries(t().accounts.blocked) as [value, text] (value)}<option {value}>{text}</option>{/each}
     </select>
     <select aria-label={t().audit.order} value="{sort} {order}" onchange={(e) => sortBy(e.currentTarget.value)}>

@@ -104,7 +104,7 @@
     {#if fleet.sees('viewer')}<Later load={later.exemptions} of={{ vm: vm.id }} />{/if}
     <div class="split">
       <div class="stack">
-        {#if fleet.sees('viewer')}<TrafficPanel vm={vm.id} holds={vm.holds ?? []} />{/if}
+        {#if fleet.sees('viewer')}<TrafficPanel vm={vm.id} active={vm.holds ?? []} />{/if}
         {#if vm.migration}<Migration of={vm.migration} />{/if}
         {#if vm.details?.antispoof}<Later load={later.spoofing} vm={vm.id} detail={vm.details.antispoof} onchange={() => live.soon()} />{/if}
         {#if fleet.sees('viewer')}<Later load={later.moments} vm={vm.id} />
@@ -187,7 +187,7 @@
             </dl>
           </div>
         </section>
-        {#if fleet.sees('viewer')}<Later load={later.peers} subject={{ vm: vm.id }} ofVM={vm.details?.peers?.blocks} />{/if}
+        {#if fleet.sees('viewer')}<Later load={later.filters} subject={{ vm: vm.id }} ofVM={vm.details?.peers?.blocks} />{/if}
         <Later load={later.allowances} of={{ vm: vm.id }} quotas={vm.details?.quota?.quotas ?? []} onchange={() => live.soon()} />
       </div>
     </div>

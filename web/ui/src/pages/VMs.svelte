@@ -28,7 +28,7 @@
   /** The selected VMs, also those that the present filters hide. */
   const chosen = new SvelteMap<string, Choice>();
   function tick(v: VM) {
-    if (!chosen.delete(v.id)) chosen.set(v.id, { target: { vm: v.id }, name: vmTitle(v), hint: v.owner, held: v.blocked, on: true });
+    if (!chosen.delete(v.id)) chosen.set(v.id, { target: { vm: v.id }, name: vmTitle(v), hint: v.owner, blocked: v.blocked, on: true });
   }
   const all = $derived(list.items.length > 0 && list.items.every((v) => chosen.has(v.id)));
   /** Selects all VMs that the filters find, also those that the table has not read yet. */
@@ -131,7 +131,7 @@
     {/snippet}
     <label><span class="sr">{t().vms.node}</span><select value={q.get('node') ?? ''} onchange={(e) => router.filter({ node: e.currentTarget.value })}><option value="">{t().vms.allNodes}</option>{#each fleet.nodes as n (n.id)}<option value={n.id}>{n.name || n.id}</option>{/each}</select></label>
     <label><span class="sr">{t().vms.state}</span><select value={q.get('state') ?? ''} onchange={(e) => router.filter({ state: e.currentTarget.value })}><option value="">{t().vms.allStates}</option>{#each states as s (s)}<option value={s}>{t().vmStates[s]}</option>{/each}</select></label>
-    <label><span class="sr">{t().vms.holds}</span><select value={q.get('blocked') ?? ''} onchange={(e) => router.filter({ blocked: e.currentTarget.value })}><option value="">{t().vms.anyHold}</option><option value="true">{t().vms.held}</option><option value="false">{t().vms.free}</option></select></label>
+    <label><span class="sr">{t().vms.restriction}</span><select value={q.get('blocked') ?? ''} onchange={(e) => router.filter({ blocked: e.currentTarget.value })}><option value="">{t().vms.anyRestriction}</option><option value="true">{t().vms.blocked}</option><option value="false">{t().vms.free}</option></select></label>
     {#if q.get('owner')}<button type="button" class="btn" onclick={() => router.filter({ owner: '' })}>{t().vms.owner}: <AccountName id={q.get('owner') ?? ''} /> <Icon name="x" /></button>{/if}
   </Filters>
   {#if list.error}<Problem error={list.error} again={() => void list.load(query)} />{/if}

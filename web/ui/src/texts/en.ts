@@ -88,7 +88,7 @@ export const en = {
   },
   cells: {
     legend: {
-      level: { calm: 'running', held: 'cut off', accent: 'partly blocked', bad: 'active incident, or block not in force yet', warn: 'lost', line: 'not running' },
+      level: { calm: 'running', blocked: 'cut off', accent: 'partly blocked', bad: 'active incident, or block not in force yet', warn: 'lost', line: 'not running' },
       traffic: { calm: 'below 1 Mbit/s', accent: 'below 100 Mbit/s', warn: 'more' }, incident: { calm: 'no incident', bad: 'active incident' },
     },
     title: 'All VMs', group: 'Group by', groups: { node: 'by node', owner: 'by account' }, colour: 'Colour', colours: { level: 'Blocked', traffic: 'Traffic', incident: 'Incidents' }, all: (n: string) => `${n} VMs`,
@@ -179,7 +179,7 @@ export const en = {
   },
   vms: {
     otherReasons: 'It is blocked for another reason than unpaid. An operator knows more.',
-    search: 'Search name, address, MAC, owner', node: 'Node', allNodes: 'All nodes', state: 'Status', allStates: 'Any status', holds: 'Blocked', anyHold: 'All VMs', held: 'blocked', free: 'not blocked', pendingHold: 'block scheduled', owner: 'Account',
+    search: 'Search name, address, MAC, owner', node: 'Node', allNodes: 'All nodes', state: 'Status', allStates: 'Any status', restriction: 'Blocked', anyRestriction: 'All VMs', blocked: 'blocked', free: 'not blocked', pendingBlock: 'block scheduled', owner: 'Account',
     columns: { name: 'Name', addresses: 'Addresses', state: 'Status', node: 'Node', owner: 'Account', holds: 'Restriction' }, rows: 'Rows: move with the arrow keys, open with Enter',
     none: 'No matching VMs', clear: 'Clear filters', empty: 'No VMs yet',
     emptyMore: 'Nodes report the VMs that run on them by themselves, from their hypervisor. A VM appears here as soon as it starts; one that does not run yet can be declared with palisade vm set.',
@@ -382,7 +382,7 @@ export const en = {
     joins: 'Join tokens', joinStates: { open: 'open', used: 'used', expired: 'expired' }, fleet: 'Fleet', fleetId: 'Fleet ID', epoch: 'Epoch', since: { recover: 'since a recovery at', restore: 'since a restore at' }, formed: 'Created', ca: 'Certificate authorities',
     unsettled: 'Since the recovery, kernels keep blocks that the fleet does not know any more. Check them, then let the nodes remove them:', about: 'Node', addresses: 'Addresses', page: 'Web console', applied: 'Sync status', heard: 'Last contact', joined: 'Joined', vmsHere: 'VMs on this node',
     drain: 'Drain', drainTitle: (n: string) => `Drain ${n}?`, undrain: 'Return to service', undrainAsk: 'It may vote again.', stillThere: (n: number) => `${n} ${plural(n, 'VM is', 'VMs are')} still there. Migrate them before you shut the node down.`,
-    remote: 'Remote node', remoteMeans: 'never votes, holds no file replicas',
+    remote: 'Remote node', remoteMeans: 'never votes, keeps no file replicas',
     retire: 'Retire', retireTitle: (n: string) => `Retire ${n} permanently?`, retireAsk: (n: number) => `Its certificate is refused everywhere from now on, and its id is never used again.${n ? ` The ${n} ${plural(n, 'VM', 'VMs')} last seen there will be marked lost.` : ''} To take part again it must join under a new id.`, retireForce: 'It is permanently gone: retire it although it was not drained, or VMs elsewhere need it',
   },
   join: {
@@ -440,7 +440,7 @@ export const en = {
   },
   needs: {
     quiet: 'No active alerts.', lastIncident: (at: string) => `No incident since ${at}.`, past: 'Activity', more: (n: number) => `and ${n} more`,
-    stop: 'Mitigate', gated: 'The VM is protected: known clients pass, and the flood is held back.', look: 'View', nothingNew: 'No new alerts.',
+    stop: 'Mitigate', gated: 'The VM is protected: known clients pass, and the flood is kept out.', look: 'View', nothingNew: 'No new alerts.',
     mark: 'Acknowledge', unmark: 'Unacknowledge', seen: (n: number) => `${n} acknowledged`,
     seenBy: (who: string) => `Acknowledged by ${who}. The alert returns after a day, or if it gets worse.`,
     reports: (n: number) => `${n} abuse ${plural(n, 'report waits', 'reports wait')} for a decision.`,

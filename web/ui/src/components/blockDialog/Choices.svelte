@@ -44,7 +44,7 @@
       {@const result = trial.get(i)}
       <li>
         <label class="check"><input type="checkbox" checked={c.on} onchange={(e) => set(e.currentTarget.checked, [[i, c]])} />
-          <Icon name={hitIcons[subject.kind]} label={t().targets[subject.kind]} /><span class="grow"><Name text={c.name} max={50} /> {#if c.hint}<span class="muted small"><Name text={c.hint} max={50} /></span>{/if}</span>{#if c.held}<span class="badge blocked">{t().vms.held}</span>{/if}</label>
+          <Icon name={hitIcons[subject.kind]} label={t().targets[subject.kind]} /><span class="grow"><Name text={c.name} max={50} /> {#if c.hint}<span class="muted small"><Name text={c.hint} max={50} /></span>{/if}</span>{#if c.blocked}<span class="badge blocked">{t().vms.blocked}</span>{/if}</label>
         {#if c.context}<p class="muted small context" data-context><Name text={c.context} max={120} /></p>{/if}
         {#if refused.get(i)}<span class="small bad">{refused.get(i)}</span>
         {:else if result}<div class="stack told"><Warnings block={result.block} impact={result.impact} target={c.target} /><ProtectedNotice impact={result.impact} /></div>{/if}

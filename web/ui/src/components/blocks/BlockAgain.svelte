@@ -1,6 +1,6 @@
 <script lang="ts">
-  // Opens the block dialog, or that for peers, with the values of a block that has ended.
-  import PeersDialog from '../../features/peers/PeersDialog.svelte';
+  // Opens the block dialog, or that for filters, with the values of a block that has ended.
+  import FilterDialog from '../../features/filters/FilterDialog.svelte';
   import { ratesOf } from '../../lib/blockForm';
   import { t } from '../../lib/i18n.svelte';
   import { fleet } from '../../lib/state.svelte';
@@ -13,10 +13,10 @@
   let { block: b, small = false }: { block: Block; small?: boolean } = $props();
   const minutes = $derived(b.ends_at ? Math.round((Date.parse(b.ends_at) - Date.parse(b.since ?? b.created_at)) / 60_000) : 0);
   const length = $derived(minutes > 0 ? (minutes % 1440 ? (minutes % 60 ? `${minutes}m` : `${minutes / 60}h`) : `${minutes / 1440}d`) : '');
-  let askingForPeers = $state(false);
+  let askingForSenders = $state(false);
   function open() {
-    askingForPeers = isIncoming(b.target);
-    if (askingForPeers) return;
+    askingForSenders = isIncoming(b.target);
+    if (askingForSenders) return;
     ui.openBlock(b.target, nameOf(b), {
       kind: b.kind, direction: b.direction, reason: b.reason, note: b.note ?? '', ports: (b.ports ?? []).map(portText).join(', '), redirectTo: b.redirect_to ?? '', end: length,
       publicNote: b.public_note ?? '', mailCustomer: b.mail_customer ?? '', publicOnly: !!b.public_only, newOnly: !!b.new_only, ...ratesOf(b),
@@ -26,9 +26,9 @@
 </script>
 
 <Do look={small ? 'small' : ''} scope={fleet.liftScope(b.reason)} label={`${t().undo.again}: ${b.id}`} onclick={open}><Icon name="ban" />{t().undo.again}</Do>
-{#if askingForPeers}
+{#if askingForSenders}
   <div class="outside-of-cell">
-    <PeersDialog target={b.target} field={b.from ? 'from' : 'except_from'} earlier={b} {length} onclose={() => (askingForPeers = false)} />
+    <FilterDialog target={b.target} field={b.from ? 'from' : 'except_from'} earlier={b} {length} onclose={() => (askingForSenders = false)} />
   </div>
 {/if}
 

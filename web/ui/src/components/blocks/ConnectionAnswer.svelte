@@ -30,7 +30,7 @@
       <summary class="muted">{c.path ? texts.path(c.path.map((id) => fleet.nodeName(id)).join(', ')) : texts.noPath}</summary>
       {#each nodes as n (n.node)}
         <p class="node"><Icon name="nodes" /> <strong><Name text={fleet.nodeName(n.node)} /></strong>: <Said text={n.why} max={300} /></p>
-        {#if n.holds.length}<MatchingBlocks holds={n.holds} />{/if}
+        {#if n.holds.length}<MatchingBlocks blocks={n.holds} />{/if}
         {#each n.guards ?? [] as g, i (i)}<p class="small muted"><Icon name="shield" /> <bdi>{visible(g, 200)}</bdi></p>{/each}
       {/each}
     </details>

@@ -9,14 +9,14 @@
   import Name from '../common/Name.svelte';
   import TargetName from './TargetName.svelte';
   import Time from '../common/Time.svelte';
-  let { holds }: { holds: ExplainedHold[] } = $props();
+  let { blocks }: { blocks: ExplainedHold[] } = $props();
 </script>
 
-<div class="scroll" data-holds={holds.length}>
+<div class="scroll" data-matching={blocks.length}>
   <table class="cards">
     <thead><tr><th>{t().blocks.id}</th><th>{t().blocks.reason}</th><th>{t().blocks.kind}</th><th>{t().explain.by}</th><th>{t().blocks.since}</th><th class="right">{t().blocks.dropped}</th></tr></thead>
     <tbody>
-      {#each holds as h, i (h.block + '-' + i)}
+      {#each blocks as h, i (h.block + '-' + i)}
         <tr>
           <td data-label={t().blocks.id}><span><a href={href('blacklist', h.block)}>{h.block}</a> {#if h.decides}<span class="badge accent">{t().explain.decides}</span>{/if}{#if !h.treats}<span class="badge">{t().explain.not}</span>{/if}{#if h.started}<span class="badge warn">{t().explain.started}</span>{/if}</span></td>
           <td data-label={t().blocks.reason}><span><Name text={t().reasons[h.reason] ?? h.reason} /></span></td>

@@ -125,7 +125,7 @@
           <li id="target-{i}" role="option" aria-selected={i === at} aria-disabled={!asTarget(h)} class:at={i === at}>
             <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
             <div class="hit" onmousedown={(e) => e.preventDefault()} onclick={() => choose(h)} onmousemove={() => (at = i)}>
-              <Icon name={hitIcons[h.kind]} /><span class="grow"><Name text={h.name} /> <span class="muted small">{t().targets[h.kind as 'vm']}</span></span><span class="muted small"><Name text={h.hint} max={50} /></span>{#if h.held}<span class="badge blocked">{t().vms.held}</span>{/if}
+              <Icon name={hitIcons[h.kind]} /><span class="grow"><Name text={h.name} /> <span class="muted small">{t().targets[h.kind as 'vm']}</span></span><span class="muted small"><Name text={h.hint} max={50} /></span>{#if h.blocked}<span class="badge blocked">{t().vms.blocked}</span>{/if}
             </div>
           </li>
         {:else}{#if !note}<li role="option" aria-selected="false" aria-disabled="true" class="muted none">{busy ? t().common.loading : t().search.none}</li>{/if}{/each}

@@ -134,7 +134,7 @@
         <!-- svelte-ignore a11y_click_events_have_key_events, a11y_no_static_element_interactions -->
         <div class="hit" onmousedown={(e) => e.preventDefault()} onclick={() => choose(h)} onmousemove={() => (at = i)}>
           <Icon name={hitIcons[h.kind]} /><span class="grow"><Name text={h.name} /></span><span class="muted small"><Name text={h.hint} max={50} /></span>
-          {#if h.held}<span class="badge blocked">{t().vms.held}</span>{/if}
+          {#if h.blocked}<span class="badge blocked">{t().vms.blocked}</span>{/if}
         </div>
       </li>
     {:else}

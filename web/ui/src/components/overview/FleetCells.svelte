@@ -30,7 +30,7 @@
       return bits >= 1e8 ? 'warn' : bits >= 1e6 ? 'accent' : 'calm';
     }
     if (v.unconfirmed || alarm.byVM.has(v.id)) return 'bad';
-    return v.level === 'full' ? 'held' : v.level === 'partial' ? 'accent' : v.state === 'lost' ? 'warn' : v.state === 'running' || v.state === 'migrating' ? 'calm' : 'line';
+    return v.level === 'full' ? 'blocked' : v.level === 'partial' ? 'accent' : v.state === 'lost' ? 'warn' : v.state === 'running' || v.state === 'migrating' ? 'calm' : 'line';
   }
   $effect(() => {
     const ctx = canvas?.getContext('2d');
@@ -93,7 +93,7 @@
   p, .legend { padding-top: 8px; }
   .legend { gap: 4px 14px; }
   .key { display: inline-block; width: 9px; height: 9px; margin-right: 5px; border-radius: 2px; background: var(--calm); }
-  .key.held { background: var(--held); }
+  .key.blocked { background: var(--blocked); }
   .key.accent { background: var(--accent); }
   .key.warn { background: var(--warn); }
   .key.bad { background: var(--bad); }

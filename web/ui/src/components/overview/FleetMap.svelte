@@ -48,7 +48,7 @@
     const effects = v.level === 'partial' && v.restriction ? stopped(v.restriction).slice(0, 3) : [];
     if (v.unconfirmed) w.push(t().restriction.notYet);
     else if (v.level) w.push([t().restriction[v.level], ...effects].join(': '));
-    if (v.planned) w.push(t().vms.pendingHold);
+    if (v.planned) w.push(t().vms.pendingBlock);
     if (v.destination) w.push('→ ' + visible(v.destination, 30));
     return `${visible(vmTitle(v), nameLength)}: ${w.join(', ')}`;
   }
@@ -98,7 +98,7 @@
     <h2>{t().map.title}</h2>
     <ul class="legend small" aria-label={t().map.legend}>
       <li><span class="bad"><Icon name="siren" /></span>{t().cells.legend.incident.bad}</li>
-      <li class="run"><span class="dot"></span>{t().vmStates.running}</li><li class="held"><span class="dot"></span>{t().vms.held}</li><li class="pending"><span class="dot"></span>{t().vms.pendingHold}</li><li class="moving"><span class="dot"></span>{t().vmStates.migrating}</li><li class="lost"><span class="dot"></span>{t().vmStates.lost}</li>
+      <li class="run"><span class="dot"></span>{t().vmStates.running}</li><li class="blocked"><span class="dot"></span>{t().vms.blocked}</li><li class="pending"><span class="dot"></span>{t().vms.pendingBlock}</li><li class="moving"><span class="dot"></span>{t().vmStates.migrating}</li><li class="lost"><span class="dot"></span>{t().vmStates.lost}</li>
     </ul>
   </header>
   <div class="map" class:many={sorted.length > 24}>
@@ -155,19 +155,19 @@
     padding: 2px 8px; background: var(--surface); border: 1px solid var(--line); font-size: .9rem;
   }
   .vm:hover { background: var(--hover); text-decoration: none; }
-  .vm.held { border-color: var(--held); background: var(--held-soft); }
-  .vm.held:not(.partly) { background: var(--held); color: var(--surface); font-weight: 700; }
-  .vm.held:not(.partly) .dot { background: var(--surface); }
+  .vm.blocked { border-color: var(--blocked); background: var(--blocked-soft); }
+  .vm.blocked:not(.partly) { background: var(--blocked); color: var(--surface); font-weight: 700; }
+  .vm.blocked:not(.partly) .dot { background: var(--surface); }
   .vm.pending { border-color: var(--pending); background: var(--pending-soft); }
   .vm.moving { border-color: var(--move); }
   .vm[data-severity='bad'] { color: var(--bad); background: var(--bad-soft); border-color: var(--bad); font-weight: 700; }
   .vm[data-severity='warn'] { color: var(--warn); background: var(--warn-soft); border-color: var(--warn); }
   .dot { width: 9px; height: 9px; border-radius: 3px; background: var(--calm); flex: none; }
-  .held .dot { background: var(--held); }
-  .held.partly .dot { background: linear-gradient(135deg, var(--held) 50%, var(--surface) 50%); box-shadow: inset 0 0 0 1px var(--held); }
+  .blocked .dot { background: var(--blocked); }
+  .blocked.partly .dot { background: linear-gradient(135deg, var(--blocked) 50%, var(--surface) 50%); box-shadow: inset 0 0 0 1px var(--blocked); }
   .pending .dot { background: var(--pending); }
   .moving .dot { background: var(--move); border-radius: 50%; animation: pulse 1s infinite alternate; }
-  .held.moving .dot { background: var(--held); }
+  .blocked.moving .dot { background: var(--blocked); }
   .lost .dot { background: none; border: 2px solid var(--lost); }
   .off .dot { background: var(--lost); }
   .ghost { border-style: dashed !important; opacity: .75; }

@@ -12,7 +12,7 @@
   import type { Block, Incidents, Page } from '../../lib/types';
   import Loading from '../common/Loading.svelte';
   import TimeBar from '../charts/TimeBar.svelte';
-  let { vm, holds }: { vm: string; /** The blocks that apply to the VM now, also those on its account or an address. */ holds: Block[] } = $props();
+  let { vm, active }: { vm: string; /** The blocks that apply to the VM now, also those on its account or an address. */ active: Block[] } = $props();
   const lengths = [120, 900, 3_600, 21_600, 86_400];
   const measures: Measure[] = ['bytes', 'packets', 'connections', 'mail'];
   const stretch = new Stretch(() => pasts.at(-1)!.reach, 900);
@@ -32,7 +32,7 @@
     return { incidents: incidents.items, blocks: blocks.items };
   }, { of: () => vm, since: () => fleet.rev.objects + fleet.rev.blocks, gapMs: 3_000 });
   const lanes = $derived.by((): Lane[] => {
-    const blocks = new Map([...(beside.value?.blocks ?? []), ...holds].filter((b) => b.state !== 'pending').map((b) => [b.id, b]));
+    const blocks = new Map([...(beside.value?.blocks ?? []), ...active].filter((b) => b.state !== 'pending').map((b) => [b.id, b]));
     return [
       { icon: 'siren', look: 'warn', label: t().incidents.title, bars: (beside.value?.incidents ?? []).map(barOf) },
       { icon: 'ban', look: 'blocked', label: t().nav.blacklist, bars: [...blocks.values()].map(barOfBlock) },

@@ -14,7 +14,7 @@
   const texts = $derived(t().stillBlocked);
 </script>
 
-<div class="notice warn" data-still-held={vms.length}>
+<div class="notice warn" data-still-blocked={vms.length}>
   <Icon name="ban" />
   <div class="grow">
     {#each vms.slice(0, few) as v (v.vm)}

@@ -11,7 +11,7 @@
   import { fleet } from '../../lib/state.svelte';
   import type { Block, Effect, Target } from '../../lib/types';
   import { ui } from '../../lib/ui.svelte';
-  import { peerTexts } from '../peers/texts';
+  import { filterTexts } from '../filters/texts';
   import CauseFields from './CauseFields.svelte';
   import { ExemptionForm } from './form.svelte';
   import GrantPreview from './GrantPreview.svelte';
@@ -34,7 +34,7 @@
   /** The blocks that cut the subject off despite the exemption; null until the preview has been read. */
   let obstacles = $state.raw<string[] | null>(null);
   const refusal = $derived.by(() => {
-    if (block?.effect.from && form.subject?.prefix) return peerTexts().needCustomer; // no address can be exempt from such a block
+    if (block?.effect.from && form.subject?.prefix) return filterTexts().needCustomer; // no address can be exempt from such a block
     if (!letsIn) return '';
     if (!obstacles) return t().common.loading;
     return obstacles.length ? texts.staysOut(obstacles.join(', ')) : '';

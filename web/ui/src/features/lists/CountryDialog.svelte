@@ -12,9 +12,9 @@
   import { fleet } from '../../lib/state.svelte';
   import { num } from '../../lib/text';
   import type { List, Target } from '../../lib/types';
-  import { keepListOut, trafficTo } from '../peers/block';
-  import ForWhom from '../peers/ForWhom.svelte';
-  import { peerTexts } from '../peers/texts';
+  import { keepListOut, trafficTo } from '../filters/block';
+  import ForWhom from '../filters/ForWhom.svelte';
+  import { filterTexts } from '../filters/texts';
   import { findList } from './block';
   import { countries, countryFeed } from './countries';
   import NewOnlyChoice from './NewOnlyChoice.svelte';
@@ -144,7 +144,7 @@
   </form>
   {#snippet footer()}
     <button type="button" class="btn" onclick={cancel}>{t().common.cancel}</button>
-    <Do scope="admin" look="main" why={target ? '' : peerTexts().needCustomer} busy={busy || (unedited && !loaded)} form={id}>
+    <Do scope="admin" look="main" why={target ? '' : filterTexts().needCustomer} busy={busy || (unedited && !loaded)} form={id}>
       {loaded?.size ? t().block.open : listTexts.look}
     </Do>
   {/snippet}

@@ -49,11 +49,11 @@
   {#if !l}{#if !error}<Loading />{/if}
   {:else}
     <div class="title">
-      <h1><Icon name="list" /><Name text={l.name} /> {#if l.blocked}<span class="badge blocked"><Icon name="ban" />{texts.isHeld}</span>{:else if l.blocks.length}<span class="badge pending">{t().states.pending}</span>{/if}</h1>
+      <h1><Icon name="list" /><Name text={l.name} /> {#if l.blocked}<span class="badge blocked"><Icon name="ban" />{texts.isBlocked}</span>{:else if l.blocks.length}<span class="badge pending">{t().states.pending}</span>{/if}</h1>
       <Do onclick={() => (act = 'patch')}><Icon name="edit" />{texts.patch}</Do>
       <Do onclick={() => (act = 'import')}><Icon name="upload" />{texts.replaceGo}</Do>
       <Do scope="admin" onclick={() => (act = 'source')}><Icon name="globe" />{texts.source}</Do>
-      <Do why={l.blocks.length ? texts.removeHeld : ''} onclick={() => (act = 'remove')}><Icon name="trash" />{t().common.delete}</Do>
+      <Do why={l.blocks.length ? texts.removeUsed : ''} onclick={() => (act = 'remove')}><Icon name="trash" />{t().common.delete}</Do>
       <Do look="main" onclick={() => l && ui.openBlock({ list: l.name }, l.name, { ...listBlock, newOnly: !!l.source })}><Icon name="ban" />{t().block.open}</Do>
     </div>
     <div class="cols">
@@ -65,7 +65,7 @@
           <dt>{texts.origin}</dt><dd><Name text={l.origin || '–'} max={200} /></dd>
           {#if l.owner}<dt>{t().vms.owner}</dt><dd><Name text={l.owner} /></dd>{/if}
           {#if l.note}<dt>{t().block.note}</dt><dd><Name text={l.note} max={4096} lines /></dd>{/if}
-          <dt>{texts.held}</dt><dd>{#if l.blocks.length}<ListBlocks ids={l.blocks} />{:else}{texts.notHeld}{/if}</dd>
+          <dt>{texts.usedBy}</dt><dd>{#if l.blocks.length}<ListBlocks ids={l.blocks} />{:else}{texts.unused}{/if}</dd>
           {#if l.source}
             <dt>{texts.source}</dt><dd><Name text={l.source.url} max={200} /> · {texts.every} {briefDuration(l.source.interval)}</dd>
             <dt>{texts.checked}</dt>

@@ -7,7 +7,7 @@
   import { href } from '../../lib/router.svelte';
   import { t } from '../../lib/i18n.svelte';
   import { fleet } from '../../lib/state.svelte';
-  import { peersText } from '../../lib/text';
+  import { filterText } from '../../lib/text';
   import type { Block } from '../../lib/types';
   let { ids }: { ids: string[] } = $props();
   const mostDescribed = 10;
@@ -20,8 +20,8 @@
   {@const b = blocks.value?.find((block) => block.id === id)}
   <div data-list-block>
     <a href={href('blacklist', id)}>{id}</a>
-    {#if b && peersText(b)}
-      <TargetName target={b.target} name={b.vm_name} label={b.target_label} />: {peersText(b)}
+    {#if b && filterText(b)}
+      <TargetName target={b.target} name={b.vm_name} label={b.target_label} />: {filterText(b)}
       <BlockState block={b} />
     {:else if b}{b.new_only ? t().blocks.newOnly : t().directionsOfAddress[b.direction]} <BlockState block={b} />{/if}
   </div>

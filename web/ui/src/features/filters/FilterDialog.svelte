@@ -1,5 +1,5 @@
 <script lang="ts">
-  // Adds a block that keeps some senders away from a VM or an account, or opens ports only to them.
+  // Adds a filter that keeps some senders away from a VM or an account, or opens ports only to them.
   import { untrack } from 'svelte';
   import TargetName from '../../components/blocks/TargetName.svelte';
   import Ask from '../../components/forms/Ask.svelte';
@@ -12,26 +12,26 @@
   import { portText, visible } from '../../lib/text';
   import { TypedTime } from '../../lib/typedTime.svelte';
   import type { Block, List, Target } from '../../lib/types';
-  import { addPeerBlock, type PeersField } from './block';
-  import { peerTexts } from './texts';
+  import { addFilter, type SendersField } from './block';
+  import { filterTexts } from './texts';
   interface Props {
     /** Has to_vm or to_account. */
     target: Target | undefined;
-    field: PeersField;
-    /** A block that has ended, and how long it has lasted. They fill the form. */
+    field: SendersField;
+    /** A filter that has ended, and how long it has lasted. They fill the form. */
     earlier?: Block;
     length?: string;
     onclose: () => void;
   }
   let { target, field, earlier, length = '', onclose }: Props = $props();
-  const first = untrack(() => ({ ...earlier, peers: earlier?.[field], length }));
-  const texts = $derived(peerTexts());
+  const first = untrack(() => ({ ...earlier, senders: earlier?.[field], length }));
+  const texts = $derived(filterTexts());
   const keepsOut = $derived(field === 'from');
   const lists = new Live(() => readAllPages<List>('/v1/lists', {}), { since: () => fleet.rev.lists });
   const end = new TypedTime({ through: true, text: first.length });
-  let byList = $state(!!first.peers?.list);
-  let addresses = $state(first.peers?.prefixes?.join('\n') ?? '');
-  let list = $state(first.peers?.list ?? '');
+  let byList = $state(!!first.senders?.list);
+  let addresses = $state(first.senders?.prefixes?.join('\n') ?? '');
+  let list = $state(first.senders?.list ?? '');
   let ports = $state(first.ports?.map(portText).join(', ') ?? '');
   let newOnly = $state(!!first.new_only);
   let note = $state(first.note ?? '');
@@ -41,8 +41,8 @@
   function save(key: string) {
     const terms = hasPorts ? { kind: 'ports', ports: words(ports) } : { kind: 'drop', new_only: newOnly };
     const ends = end.duration ? { duration: end.duration } : { ends_at: end.at || undefined };
-    const peers = byList ? { list } : { prefixes: words(addresses) };
-    return addPeerBlock({ target, [field]: peers, ...terms, ...ends, reason: first.reason, public_note: first.public_note, note }, key);
+    const senders = byList ? { list } : { prefixes: words(addresses) };
+    return addFilter({ target, [field]: senders, ...terms, ...ends, reason: first.reason, public_note: first.public_note, note }, key);
   }
 </script>
 
@@ -60,27 +60,27 @@
   {/if}
   <div class="field">
     {#if byList}
-      <label for="peers-list">{texts.list}</label>
-      <select id="peers-list" required bind:value={list}>
+      <label for="filter-list">{texts.list}</label>
+      <select id="filter-list" required bind:value={list}>
         <option value="" disabled>{texts.choose}</option>
         {#each lists.value ?? [] as { name } (name)}<option value={name}>{visible(name)}</option>{/each}
       </select>
     {:else}
-      <label for="peers-addresses">{texts.addresses}</label>
-      <textarea id="peers-addresses" class="mono" rows="3" required spellcheck="false" bind:value={addresses}></textarea>
+      <label for="filter-addresses">{texts.addresses}</label>
+      <textarea id="filter-addresses" class="mono" rows="3" required spellcheck="false" bind:value={addresses}></textarea>
       <span class="hint">{texts.addressesHint}</span>
     {/if}
     {#if !keepsOut}<span class="hint">{texts.bothFamilies}</span>{/if}
   </div>
   <div class="field">
-    <label for="peers-ports">{keepsOut ? texts.onlyPorts : t().block.ports}</label>
-    <input id="peers-ports" type="text" required={!keepsOut} autocomplete="off" spellcheck="false" bind:value={ports} />
+    <label for="filter-ports">{keepsOut ? texts.onlyPorts : t().block.ports}</label>
+    <input id="filter-ports" type="text" required={!keepsOut} autocomplete="off" spellcheck="false" bind:value={ports} />
     <span class="hint">{texts.portsHint} {keepsOut ? texts.allPortsHint : ''}</span>
   </div>
   {#if keepsOut && !hasPorts}
-    <label class="check"><input id="peers-new-only" type="checkbox" bind:checked={newOnly} />{t().block.newOnly}</label>
+    <label class="check"><input id="filter-new-only" type="checkbox" bind:checked={newOnly} />{t().block.newOnly}</label>
   {/if}
-  <TimeField id="peers-until" label={t().unblock.until} time={end} hint={texts.endHint} />
+  <TimeField id="filter-until" label={t().unblock.until} time={end} hint={texts.endHint} />
   <NoteField bind:value={note} />
   {#if lists.error}<Problem error={lists.error} again={() => lists.soon()} />{/if}
 </Ask>

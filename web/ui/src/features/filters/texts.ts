@@ -1,8 +1,8 @@
-// The texts about blocks with peers. They are loaded on demand, so that the first page stays small.
+// The texts about filters. They are loaded on demand, so that the first page stays small.
 import { language, type Lang } from '../../lib/i18n.svelte';
 
 const en = {
-  title: 'Incoming traffic',
+  title: 'Filters for incoming traffic',
   none: 'No senders are kept out.',
   actions: { from: 'Keep addresses out', except_from: 'Open ports only to addresses' },
   about: {
@@ -18,7 +18,7 @@ const en = {
   onlyPorts: 'Only these ports',
   portsHint: 'For example tcp/22, udp/5060-5080.',
   allPortsHint: 'Empty: all traffic.',
-  endHint: 'Empty: until somebody lifts it.',
+  endHint: 'Empty: until somebody removes it.',
   forAccount: 'for the whole account',
   forAll: 'for all VMs',
   exempt: 'exempt',
@@ -30,7 +30,7 @@ const en = {
 };
 
 const ru: typeof en = {
-  title: 'Входящий трафик',
+  title: 'Фильтры входящего трафика',
   none: 'Отправители не ограничены.',
   actions: { from: 'Закрыть от адресов', except_from: 'Открыть порты только адресам' },
   about: {
@@ -46,7 +46,7 @@ const ru: typeof en = {
   onlyPorts: 'Только эти порты',
   portsHint: 'Например tcp/22, udp/5060-5080.',
   allPortsHint: 'Пусто: весь трафик.',
-  endHint: 'Пусто: пока блокировку не снимут.',
+  endHint: 'Пусто: пока фильтр не снимут.',
   forAccount: 'для всего клиента',
   forAll: 'для всех машин',
   exempt: 'исключение',
@@ -60,4 +60,4 @@ const ru: typeof en = {
 const all: Record<Lang, typeof en> = { en, ru };
 
 /** The texts in the present language. */
-export const peerTexts = () => all[language.lang];
+export const filterTexts = () => all[language.lang];

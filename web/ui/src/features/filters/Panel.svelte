@@ -1,5 +1,5 @@
 <script lang="ts">
-  // The blocks that keep senders away from a VM or an account, and the buttons that add one.
+  // The filters that keep senders away from a VM or an account, and the buttons that add one.
   import Do from '../../components/forms/Do.svelte';
   import Lift from '../../components/unblock/Lift.svelte';
   import Name from '../../components/common/Name.svelte';
@@ -13,15 +13,15 @@
   import { visible } from '../../lib/text';
   import type { Block, PeerBlock } from '../../lib/types';
   import AddExemption from '../exemptions/AddExemption.svelte';
-  import { trafficTo, type PeersField } from './block';
-  import PeersDialog from './PeersDialog.svelte';
-  import { peerTexts } from './texts';
-  /** A VM's details have its blocks. Those of an account are read here. */
+  import { trafficTo, type SendersField } from './block';
+  import FilterDialog from './FilterDialog.svelte';
+  import { filterTexts } from './texts';
+  /** A VM's details have its filters. Those of an account are read here. */
   let { subject, ofVM = [] }: { subject: { vm: string } | { account: string }; ofVM?: PeerBlock[] | undefined } = $props();
-  const texts = $derived(peerTexts());
+  const texts = $derived(filterTexts());
   const account = $derived('account' in subject ? subject.account : '');
-  const fields: PeersField[] = ['from', 'except_from'];
-  let adding = $state<PeersField | null>(null);
+  const fields: SendersField[] = ['from', 'except_from'];
+  let adding = $state<SendersField | null>(null);
 
   function rowOf(b: Block): PeerBlock {
     const row: PeerBlock = { block: b.id, target: b.target, reason: b.reason, what: '', effect: b, applies: true };
@@ -38,12 +38,12 @@
   const rows = $derived(account ? ofAccount.value : ofVM);
 </script>
 
-<section class="panel" data-peers={rows?.length}>
+<section class="panel" data-filters={rows?.length}>
   <header><h2>{texts.title}</h2></header>
   <div class="body stack">
     {#if ofAccount.error}<Problem error={ofAccount.error} again={() => ofAccount.soon()} />{/if}
     {#each rows ?? [] as row, i (row.block + i)}
-      <div class="row" data-peer-block={row.block}>
+      <div class="row" data-filter={row.block}>
         <div class="grow">
           <a href={href('blacklist', row.block)}><Name text={effectOf(row.effect)} max={160} /></a>
           <p class="small muted">
@@ -70,7 +70,7 @@
     {/if}
   </div>
 </section>
-{#if adding}<PeersDialog target={trafficTo(subject)} field={adding} onclose={() => (adding = null)} />{/if}
+{#if adding}<FilterDialog target={trafficTo(subject)} field={adding} onclose={() => (adding = null)} />{/if}
 
 <style>
   .grow {

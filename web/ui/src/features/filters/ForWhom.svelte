@@ -3,9 +3,9 @@
   import TargetPicker from '../../components/blocks/TargetPicker.svelte';
   import type { Target } from '../../lib/types';
   import { trafficTo } from './block';
-  import { peerTexts } from './texts';
+  import { filterTexts } from './texts';
   let { all = $bindable(), customer = $bindable() }: { all: boolean; customer: Target | undefined } = $props();
-  const texts = $derived(peerTexts());
+  const texts = $derived(filterTexts());
 </script>
 
 <fieldset class="field">
