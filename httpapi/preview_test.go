@@ -101,3 +101,26 @@ func TestADryRunShowsBillingNoBlockOnAnAddress(t *testing.T) {
 		}
 	}
 }
+
+func TestADryRunNamesThePermanentBlocksThatCoverANewOne(t *testing.T) {
+	f := newFleet(t)
+	s := newServer(t, f)
+	add := func(query, terms string) request {
+		return request{method: "POST", path: "/v1/blocks" + query, body: `{"target":{"all_vms":true},"kind":"ports",` + terms + `}`}
+	}
+	decode[wire.Block](t, s.do(t, add("", `"direction":"out","ports":["tcp/20-30"]`)), 201)
+	decode[wire.Block](t, s.do(t, add("", `"direction":"out","ports":["tcp/80"],"duration":"1h"`)), 201)
+	decode[wire.Block](t, s.do(t, add("", `"direction":"out","ports":["tcp/443"],"public_only":true`)), 201)
+	for terms, want := range map[string]string{
+		`"direction":"out","ports":["tcp/25"]`:                     "b1",
+		`"direction":"both","ports":["tcp/25"]`:                    "",
+		`"direction":"out","ports":["tcp/80"]`:                     "",
+		`"direction":"out","ports":["tcp/443"]`:                    "",
+		`"direction":"out","ports":["tcp/443"],"public_only":true`: "b3",
+	} {
+		p := decode[wire.Preview](t, s.do(t, add("?dry_run=true", terms)), 200)
+		if got := strings.Join(p.Would.Block.CoveredBy, " "); got != want {
+			t.Errorf("%s is covered by %q, want %q", terms, got, want)
+		}
+	}
+}

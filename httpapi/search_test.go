@@ -260,3 +260,28 @@ func TestPagesOfBlocksHaveWhatTheFiltersSelect(t *testing.T) {
 		}
 	}
 }
+
+func TestSummariesSayThatBlocksOnlyProtect(t *testing.T) {
+	f := newFleet(t)
+	f.RunVM("vm-1", "web1", "n1", "192.0.2.1")
+	f.Apply(fsm.DescribeList{Name: "feed"})
+	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Terms: fsm.Terms{Kind: fsm.Gate}})
+	f.Apply(fsm.AddBlock{Target: fsm.Target{ToVM: "vm-1"}, Terms: fsm.Terms{From: &fsm.Senders{List: "feed"}}})
+	s := newServer(t, f)
+	check := func(want bool) {
+		t.Helper()
+		overview := decode[wire.Overview](t, s.do(t, request{method: "GET", path: "/v1/overview?vms=true"}), 200)
+		named := decode[wire.Named](t, s.do(t, request{method: "POST", path: "/v1/search", body: `{"text":"web1"}`}), 200)
+		feed, _, _ := f.View().List("feed")
+		list := api.ShowList(f.View(), feed)
+		r := decode[wire.Restriction](t, s.do(t, request{method: "GET", path: "/v1/restriction?vm=vm-1"}), 200)
+		allProtect := !slices.ContainsFunc(r.By, func(b wire.BlockedBy) bool { return !b.Protects })
+		if got := []bool{overview.VMs[0].OnlyProtects, named.Items[0].OnlyProtects, list.OnlyProtects, allProtect}; slices.Contains(got, !want) {
+			t.Errorf("the overview, the search, the list and the verdict say %v, want %v", got, want)
+		}
+	}
+	check(true)
+	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}})
+	f.Apply(fsm.AddBlock{Target: fsm.Target{List: "feed"}})
+	check(false)
+}

@@ -180,10 +180,14 @@ func ShowList(v *fsm.View, l *fsm.List) wire.List {
 		Name: l.Name, Owner: l.Owner, Note: l.Note, Origin: sealed.ShowFeed(l.Origin), Size: l.Size, Hash: l.Hash,
 		LoadedAt: l.LoadedAt, Actor: l.Actor, Revision: l.Revision, Blocks: []string{},
 	}
+	restricts := false
 	for _, b := range v.BlocksUsingList(l.Name) {
 		out.Blocks = append(out.Blocks, b.ID)
-		out.Blocked = out.Blocked || b.State == fsm.BlockActive
+		if b.State == fsm.BlockActive {
+			out.Blocked, restricts = true, restricts || !b.Protects()
+		}
 	}
+	out.OnlyProtects = out.Blocked && !restricts
 	if l.Source != (fsm.ListSource{}) {
 		out.Source = &wire.ListSource{URL: sealed.ShowFeed(l.Source.URL), Interval: l.Source.Interval.String(), MaxBytes: l.Source.MaxBytes,
 			Column: l.Source.Column, AllowShrink: l.Source.AllowShrink, OutsideOnly: l.Source.OutsideOnly}

@@ -127,7 +127,9 @@ func behindNAT(vm *fsm.VM, r *fsm.Restriction) string {
 }
 
 // BlockedBy names a block and its reason.
-func BlockedBy(b *fsm.Block) wire.BlockedBy { return wire.BlockedBy{Block: b.ID, Reason: b.Reason} }
+func BlockedBy(b *fsm.Block) wire.BlockedBy {
+	return wire.BlockedBy{Block: b.ID, Reason: b.Reason, Protects: b.Protects()}
+}
 
 // ends reports whether the question takes a block as over for good. One that is only paused, or leaves the target out, returns.
 func (q *Question) ends(b *fsm.Block) bool {

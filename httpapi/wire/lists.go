@@ -16,6 +16,8 @@ type List struct {
 	Revision uint64      `json:"revision"`
 	Blocks   []string    `json:"blocks" nullable:"false" doc:"Ids of the active and pending blocks on it"`
 	Blocked  bool        `json:"blocked" doc:"One of these blocks is active"`
+
+	OnlyProtects bool `json:"only_protects,omitempty" doc:"All the active ones are filters, which name the list as their senders"`
 }
 
 // ListSource is where a list is loaded from, and how that went.

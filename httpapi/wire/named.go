@@ -31,4 +31,6 @@ type NamedThing struct {
 	Blocked bool   `json:"blocked" doc:"An active block is on it"`
 	Outside bool   `json:"outside,omitempty" doc:"An address or network that no VM has, and that is not protected"`
 	Sure    bool   `json:"sure" doc:"false: ask before it is blocked. It is a usual word, a number within a line, a name of several things, an address that no VM has, a network, or an account of which the text names a VM. Nothing is sure in a text that has an outside address"`
+
+	OnlyProtects bool `json:"only_protects,omitempty" doc:"Of a VM: all its blocks protect it, as a gate does"`
 }

@@ -39,7 +39,8 @@ type VMOverview struct {
 	State string `json:"state"`
 	Level string `json:"level,omitempty" enum:"partial,full" doc:"How much of it is blocked; missing if nothing is"`
 
-	Unconfirmed bool `json:"unconfirmed,omitempty" doc:"Its node has not confirmed that it enforces level"`
+	OnlyProtects bool `json:"only_protects,omitempty" doc:"All its blocks protect it, as a gate does"`
+	Unconfirmed  bool `json:"unconfirmed,omitempty" doc:"Its node has not confirmed that it enforces level"`
 }
 
 // NodeOverview counts the VMs of a node.

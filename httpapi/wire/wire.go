@@ -99,11 +99,12 @@ type Block struct {
 	GraceUntil   time.Time        `json:"grace_until,omitzero" doc:"Until then, neither billing nor a policy can block the target again for this reason"`
 	Exceptions   []BlockException `json:"exceptions,omitempty" nullable:"false" doc:"The parts of the target that are not blocked"`
 	OverriddenAt time.Time        `json:"overridden_at,omitzero" doc:"When its grace period or its exceptions last changed, or an unblock was undone"`
-	// These four are only in answers to writes.
+	// These five are only in answers to writes.
 	FreedVMs    *int         `json:"freed_vms,omitempty" doc:"In the response to a lift or an unblock of a block on all VMs: how many it frees"`
 	Unblock     *Unblocking  `json:"unblock,omitempty" doc:"In the response to an unblock: what it does"`
 	Reblock     *Reblock     `json:"reblock,omitempty" doc:"In the response to a lift: a program will block the target again"`
 	OutlastedBy []OtherBlock `json:"outlasted_by,omitempty" nullable:"false" doc:"In responses to writes: blocks that apply before its start or after its end"`
+	CoveredBy   []string     `json:"covered_by,omitempty" nullable:"false" doc:"In a dry run of a new block: ids of permanent blocks on its target that already stop all that it would; at most 10"`
 	// Upstream is absent in lists.
 	Upstream []UpstreamRoute `json:"upstream,omitempty" nullable:"false" doc:"For a block with upstream: the routes by which routers outside of the fleet discard packets to the target"`
 }
@@ -157,6 +158,8 @@ type StillBlocked struct {
 type BlockedBy struct {
 	Block  string `json:"block" example:"b17"`
 	Reason string `json:"reason" example:"abuse"`
+
+	Protects bool `json:"protects,omitempty" doc:"It shields the customer from others, and does not restrict them"`
 }
 
 // NIC is one network interface of a VM as its node reports it.

@@ -48,6 +48,9 @@ func (s *Resource) tryOp(ctx context.Context, op fsm.Op, force bool, places api.
 	if b := out.Would.Block; b != nil {
 		s.warningOf(v, res.Block).addTo(b)
 		b.OutlastedBy = append(b.OutlastedBy, outlasting(ctx, v, res.Block)...)
+		if _, adds := op.(fsm.AddBlock); adds {
+			b.CoveredBy = covering(ctx, v, res.Block)
+		}
 	}
 	if b := res.Block; b != nil && b.Target.AllVMs {
 		var duplicates []*fsm.Block
@@ -129,6 +132,21 @@ func (s *Resource) outcome(
 		out.Settings = new(api.WireSettings(res.Settings))
 	}
 	return out
+}
+
+// covering returns the ids of the active blocks on the target of b that have no end, and stop all that b stops.
+func covering(ctx context.Context, v *fsm.View, b *fsm.Block) (ids []string) {
+	const limit = 10
+	for other := range v.ActiveOn(b.Target) {
+		permanent := other.EndsAt.IsZero() && other.ConfirmBy.IsZero()
+		if other.ID == b.ID || !permanent || !other.Covers(&b.Terms) || !api.CallerMayRead(ctx, other) {
+			continue
+		}
+		if ids = append(ids, other.ID); len(ids) == limit {
+			break
+		}
+	}
+	return ids
 }
 
 // targetOfOp returns the target of an op, or false if it has none.

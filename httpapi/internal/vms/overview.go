@@ -111,7 +111,7 @@ func nameVMs(v *fsm.View) vmList {
 		shown := wire.VMOverview{ID: vm.ID, Name: vm.Name, Label: vm.Label, Node: vm.Node, Owner: vm.ConfirmedOwner(), State: string(vm.State)}
 		if blockCounts[vm.ID] > 0 {
 			if r := v.Restriction(vm); r.Level != fsm.Unrestricted {
-				shown.Level = string(r.Level)
+				shown.Level, shown.OnlyProtects = string(r.Level), r.OnlyProtects()
 				list.restricted = append(list.restricted, vm)
 				list.restrictions = append(list.restrictions, placedRestriction{r, len(list.shown)})
 			}

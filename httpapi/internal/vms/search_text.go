@@ -195,6 +195,7 @@ func (n *naming) addVM(m mention, vm *fsm.VM, sure bool) {
 	shown := n.s.WireVM(n.v, vm, n.scope, n.members)
 	n.add(wire.NamedThing{
 		Text: m.text, Target: wire.Target{VM: vm.ID}, Name: shown.Name, Owner: shown.Owner, VMs: 1, Blocked: shown.Blocked, Sure: sure,
+		OnlyProtects: shown.Restriction.OnlyProtects,
 	})
 }
 
