@@ -102,7 +102,7 @@ func (b *tab) blockCountry(l *rig.Rig, feeds string) {
 		b.t.Errorf("the preview has added a block: %v", active)
 	}
 	b.press(kb.Enter)
-	b.until("the country is blocked", says("h1", "country-is blocked")+" && "+says("main", "2001:db8:15::/48"))
+	b.until("a filter uses the list", says("h1", "country-is used by a filter")+" && "+says("main", "2001:db8:15::/48"))
 	list, err := l.Clients["node-1"].List(b.t.Context(), "country-is")
 	if err != nil || len(list.Blocks) != 1 {
 		b.t.Fatalf("the country has no block: %+v, %v", list, err)

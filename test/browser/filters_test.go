@@ -1,11 +1,81 @@
 package browser
 
 import (
+	"fmt"
 	"reflect"
+	"slices"
 	"testing"
 
 	"github.com/chromedp/chromedp/kb"
+
+	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
 )
+
+// notPunished is a JavaScript expression: an element has neither the words nor the colour of a restriction.
+func notPunished(selector string) string {
+	return fmt.Sprintf(`(e => e && !/blocked|unblock|cut off|restrict|блокир|отключ/i.test(e.innerText) && !e.querySelector('.blocked'))(
+		document.querySelector(%s))`, quote(selector))
+}
+
+func TestSlowProtectionsAreNotWordedAsPunishments(t *testing.T) {
+	l := lab(t)
+	gated, filtered := id(t, l, "guest1"), id(t, l, "guest2")
+	add := func(r client.BlockRequest) string {
+		r.Reason = "attack"
+		made, err := l.Clients["node-1"].AddBlock(t.Context(), r, client.Write{Wait: true})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return made.Block.ID
+	}
+	gate := add(client.BlockRequest{Target: client.Target{VM: gated}, Kind: "gate"})
+	allowed := add(client.BlockRequest{Target: client.Target{ToVM: filtered}, Kind: "ports", Ports: []client.Port{{Protocol: "tcp", From: 22}},
+		ExceptFrom: &wire.Peers{Prefixes: []string{"192.0.2.0/24"}}})
+	keptOut := add(client.BlockRequest{Target: client.Target{ToVM: filtered}, From: &wire.Peers{Prefixes: []string{"203.0.113.7"}}})
+	b := open(t, l, "node-1")
+	b.login("operator")
+	b.until("the map shows a shield", fmt.Sprintf(`document.querySelector('[data-vm=%q]')?.title.includes('attack protection') && !`, gated)+
+		shownBlocked(gated))
+	b.visit("/explain?proto=tcp&port=22&dst=" + filtered)
+	b.until("the answer begins with the sender", says("[data-answer] .badge", "depends on the sender"))
+	b.visit("/explain?src=203.0.113.7")
+	b.until("the answer names the filter", says("[data-answer]", "filter "+keptOut))
+
+	for _, c := range []struct{ path, selector, en, ru string }{
+		{"/vms/" + gated, "main h1", "attack protection", "защита от атаки"},
+		{"/vms/" + gated, "[data-verdict]", "Online. Protection is on", "В сети. Включена защита"},
+		{"/blacklist/" + gate, "main .cols", "The gate", "Защита"},
+		{"/blacklist/" + allowed, "main .title", "open only to", "открыт только для"},
+		{"/blacklist/" + allowed, "main .cols", "Filter", "Фильтр"},
+		{"/timeline?search=guest2", "main", "to open ports of guest2", "порты открыты только"},
+	} {
+		for lang, want := range map[string]string{"en": c.en, "ru": c.ru} {
+			b.js(fmt.Sprintf(`(localStorage.setItem('lang', %q), true)`, lang), new(bool))
+			b.go_(c.path)
+			condition := says(c.selector, want)
+			if c.selector != "main" { // Activity also has the blocks of earlier tests
+				condition += " && " + notPunished(c.selector)
+			}
+			b.until(c.path+" says "+want, condition)
+		}
+	}
+	b.js(`(localStorage.setItem('lang', 'en'), true)`, new(bool))
+
+	late := l.Guests()[slices.IndexFunc(l.Guests(), func(g fleet.Guest) bool { return g.Node == "node-3" })]
+	if err := l.KillAgent(t.Context(), late.Node, 9); err != nil {
+		t.Fatal(err)
+	}
+	b.go_("/vms/" + late.VM)
+	b.click("Keep addresses out")
+	b.write("#filter-addresses", "203.0.113.7")
+	b.click("Save")
+	b.until("a late filter is no late cut-off", says("[data-not-cut-off]", late.Name+" does NOT have the filter yet"))
+	if err := l.StartAgent(t.Context(), late.Node); err != nil {
+		t.Fatal(err)
+	}
+}
 
 func TestSlowAddressesAreKeptFromOneVM(t *testing.T) {
 	l := lab(t)
@@ -30,17 +100,19 @@ func TestSlowAddressesAreKeptFromOneVM(t *testing.T) {
 
 	both := blocks(t, l, "active")
 	first := both[0]
-	b.click("Unblock " + first)
-	b.confirm("Unblock")
+	b.click("Remove " + first)
+	b.confirm("Remove")
 	b.until("every node has lifted it", `document.querySelector('dialog [data-receipts=complete]')`+
 		` && document.querySelector('[data-filters="1"]')`)
+	b.until("the outcome is about a filter", says("dialog [data-outcome]", "This filter no longer protects guest1")+" && "+notPunished("dialog"))
 	b.click("Close")
 	b.click("Blocks")
-	b.until("the list does not show the VM as blocked", says("main table", "traffic to")+" && "+says("main table", "open only to"))
+	b.until("the list does not show the VM as blocked", says("main table", "traffic to")+" && "+says("main table", "open only to")+
+		" && "+notPunished("main tbody"))
 	b.checkLayout("filters-blocks")
 
 	b.visit("/blacklist?state=lifted")
-	b.click("Block again: " + first)
+	b.click("Add again: " + first)
 	b.until("the form has the lifted block", says("dialog", "guest1")+` && document.querySelector('#filter-addresses').value`)
 	b.checkLayout("filters-again")
 	b.click("Save")

@@ -131,7 +131,7 @@ func (l *headlineLab) compare(kind, id string, guests ...string) {
 		for _, g := range running {
 			passing = append(passing, l.passing(g)...)
 		}
-		ownBlocks := slices.ContainsFunc(r.Details.Active, func(c wire.Cause) bool { return c.Source != "all_vms" })
+		ownBlocks := slices.ContainsFunc(r.Details.Active, func(c wire.Cause) bool { return c.Source != "all_vms" && !c.Effect.Protects })
 		if !h.agrees(passing, len(running), len(guests), ownBlocks) {
 			return fmt.Errorf("the page has %+v; %v run, and their mail, requests out and in, and bursts arrive: %v", h, running, passing)
 		}

@@ -18,7 +18,9 @@ import (
 )
 
 // shownBlocked is a JavaScript expression: the map shows a VM as blocked.
-func shownBlocked(vm string) string { return fmt.Sprintf(`document.querySelector('[data-vm=%q].blocked')`, vm) }
+func shownBlocked(vm string) string {
+	return fmt.Sprintf(`document.querySelector('[data-vm=%q].blocked')`, vm)
+}
 
 // on is a JavaScript expression: the map shows a VM on a node, and no migration of it.
 func on(vm, node string) string {

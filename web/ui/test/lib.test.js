@@ -71,7 +71,8 @@ test('the curves of uplinks are added up from their end', async () => {
 
 test('a headline says "online" only if that is the whole truth', async () => {
   const { headlineOf } = await vite.ssrLoadModule('/src/lib/verdict.ts');
-  const mail = { vms: 1, target: {}, effect: { kind: 'ports', direction: 'out', ports: [{ protocol: 'tcp', from: 25 }] } };
+  const mail = { vms: 1, target: {}, effect: { shape: 'ports', direction: 'out', ports: [{ protocol: 'tcp', from: 25 }] } };
+  const gate = { vms: 1, target: {}, effect: { shape: 'gate', protects: true, direction: 'both' } };
   for (const [details, want] of [
     [{ state: 'online' }, 'Online.'],
     [{ state: 'online', vms: 2 }, '1 of 2 VMs is online.'],
@@ -79,6 +80,9 @@ test('a headline says "online" only if that is the whole truth', async () => {
     [{ state: 'restricted' }, 'Partly blocked.'], // billing may not read the block
     [{ state: 'cut_off', running: 0 }, 'Cut off from the network. The VM is switched off.'],
     [{ state: 'restricted', active: [mail, mail] }, 'Partly blocked: outgoing mail is closed.'],
+    [{ state: 'restricted', active: [gate] }, 'Online. Protection is on: new connections are limited.'],
+    [{ state: 'restricted', active: [gate, mail] }, 'Partly blocked: outgoing mail is closed. Protection is on: new connections are limited.'],
+    [{ state: 'online', planned: [gate] }, 'Online. Protection is scheduled.'],
     [{ state: 'restricted', vms: 3, active: [mail] }, 'Partly blocked: outgoing mail is closed for 1 of 3 VMs.'],
     [{ state: 'restricted', vms: 3, active: [mail, mail] }, 'Partly blocked: outgoing mail is closed for one or more VMs.'],
   ]) assert.equal(headlineOf({ vms: 1, running: 1, active: [], planned: [], ...details }, 'vm'), want);
@@ -187,7 +191,8 @@ test('each action of the audit log has a name', async () => {
 
 test('a VM that has only the defaults of the fleet looks healthy', async () => {
   const { headlineOf, lookOf } = await vite.ssrLoadModule('/src/lib/verdict.ts');
-  const mail = { source: 'all_vms', target: {}, vms: 1, effect: { kind: 'ports', direction: 'out', ports: [{ protocol: 'tcp', from: 25 }] } };
+  const mail = { source: 'all_vms', target: {}, vms: 1, effect: { shape: 'ports', direction: 'out', ports: [{ protocol: 'tcp', from: 25 }] } };
+  const gate = { vms: 1, target: {}, effect: { shape: 'gate', protects: true, direction: 'both' } };
   const details = { state: 'restricted', vms: 1, running: 1, active: [mail], planned: [] };
   assert.equal(headlineOf(details, 'vm'), 'Online. On all VMs: outgoing mail is closed.');
   assert.equal(lookOf(details, false), 'ok');

@@ -28,7 +28,7 @@ export interface Pasted {
 function choiceOf(i: NamedThing): Choice {
   const id = short(targetOf(i.target).id);
   const hint = [i.text === i.name || i.text === id ? '' : i.text, i.owner].filter(Boolean).join(' · ');
-  return { target: i.target, name: i.name || id, hint, blocked: i.blocked, context: i.context, outside: i.outside, on: i.sure };
+  return { target: i.target, name: i.name || id, hint, blocked: i.blocked && !i.only_protects, context: i.context, outside: i.outside, on: i.sure };
 }
 
 /** The largest text that is sent, a little below the server's limit. */

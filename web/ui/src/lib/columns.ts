@@ -1,7 +1,8 @@
 // The columns of the tables that can be saved as CSV.
 import type { Cell } from './csv';
 import type { Incident } from './incidents';
-import { does, targetOf } from './text';
+import { does } from './restriction';
+import { targetOf } from './text';
 import type { Account, Block, Due, VM } from './types';
 
 type Columns<T> = Record<string, (row: T) => Cell>;
@@ -34,7 +35,7 @@ export const ofBlocks: Columns<Block> = {
   reason: (b) => b.reason,
   kind: (b) => b.kind,
   what: does,
-  direction: (b) => (b.new_only ? 'new-only' : b.direction),
+  direction: (b) => (b.shape === 'new_only' ? 'new-only' : b.direction),
   starts: (b) => b.since ?? b.starts_at,
   ends: (b) => b.lifted_at ?? b.ends_at,
   by: (b) => b.actor,

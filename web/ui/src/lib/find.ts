@@ -43,7 +43,7 @@ function vmHit(v: VM, q: string): Hit {
   const gone = v.state === 'gone' ? t().vmStates.gone : '';
   const hint = [gone, v.addresses.slice(0, 2).map(short).join(', '), labelled(v.owner, v.owner_label)].filter(Boolean).join(' · ');
   const byLabel = needsLabel(q, [v.label, v.owner_label], [v.id, v.name, v.owner, ...v.addresses]);
-  return { kind: 'vm', id: v.id, name: vmTitle(v), hint, byLabel, blocked: v.blocked, addresses: v.addresses };
+  return { kind: 'vm', id: v.id, name: vmTitle(v), hint, byLabel, blocked: v.blocked && !v.restriction.only_protects, addresses: v.addresses };
 }
 
 function pastHit(had: Tenancy): Hit {
@@ -91,7 +91,7 @@ export async function find(q: string, signal?: AbortSignal): Promise<Hits> {
     ...(r.services ?? []).map((s): Hit => ({ kind: 'service', service: s.kind, id: s.name, name: s.name, hint: [s.hosts?.[0], s.account].filter(Boolean).join(' · '), blocked: false })),
     ...r.lists.map((l): Hit => ({ kind: 'list', id: l.name, name: l.name, hint: '', blocked: false })),
     ...r.nodes.map((n): Hit => ({ kind: 'node', id: n.id, name: n.name || n.id, hint: n.name && n.name !== n.id ? n.id : '', blocked: false })),
-    ...r.blocks.map((b): Hit => ({ kind: 'block', id: b.id, name: b.id, hint: [nameOf(b), b.reason].join(' · '), blocked: b.state === 'active' })),
+    ...r.blocks.map((b): Hit => ({ kind: 'block', id: b.id, name: b.id, hint: [nameOf(b), b.reason].join(' · '), blocked: b.state === 'active' && !b.protects })),
   ];
   // "192.0.2.7 alice" is a search for two words if it has hits, but half a date must not find the present owner.
   const asked = r.address_at;

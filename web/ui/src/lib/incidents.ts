@@ -4,7 +4,7 @@ import { language, t } from './i18n.svelte';
 import type { IconName } from './icons';
 import { quotas } from './incidentKinds';
 import type { Bar } from './lanes';
-import { clauseOf, reasonOf } from './restriction';
+import { clauseOf, markOf, reasonOf, typeOf, wordsFor } from './restriction';
 import { href } from './router.svelte';
 import { bytes, num, visible } from './text';
 import type { Block, Detailed, FixedClaim, FixedList, Listed, PolicyResponse, Move, Target, VM } from './types';
@@ -111,9 +111,10 @@ export function chaptersOf({ details, blocks, claims, moves, asked, seconds }: S
   for (const b of [...listed, ...unlisted.map((u) => ({ block: u.id, since: u.since ?? u.created_at, reason: u.reason, by: u.actor }))]) {
     const now = blocks.find((y) => y.id === b.block);
     const to = href('blacklist', b.block);
-    out.push({ at: b.since, icon: 'ban', look: 'blocked', text: x.blocked(reasonOf(b.reason), now ? clauseOf(now) : ''), by: b.by, href: to });
-    if (now?.lifted_at) out.push({ at: now.lifted_at, icon: 'unlock', look: 'ok', text: x.lifted(reasonOf(b.reason)), by: now.lifted_by ?? '', href: to });
-    else if (now?.state === 'ended' && now.ends_at) out.push({ at: now.ends_at, icon: 'unlock', look: 'ok', text: x.over(reasonOf(b.reason)), href: to });
+    const words = wordsFor(now);
+    out.push({ at: b.since, ...markOf(now), text: words.wasSet(reasonOf(b.reason), now ? clauseOf(now) : ''), by: b.by, href: to });
+    if (now?.lifted_at) out.push({ at: now.lifted_at, icon: 'unlock', look: 'ok', text: words.wasLifted(reasonOf(b.reason)), by: now.lifted_by ?? '', href: to });
+    else if (now?.state === 'ended' && now.ends_at) out.push({ at: now.ends_at, icon: 'unlock', look: 'ok', text: words.expired(reasonOf(b.reason)), href: to });
   }
   if (details.ended) out.push({ at: details.ended, icon: 'check', look: 'ok', text: details.case && !details.end_reason ? x.closed : ended });
   return out.sort((a, b) => Date.parse(a.at) - Date.parse(b.at));
@@ -122,5 +123,5 @@ export function chaptersOf({ details, blocks, claims, moves, asked, seconds }: S
 /** A block as a bar on a line of time. */
 export function barOfBlock(b: Block): Bar {
   const end = b.lifted_at ?? b.ends_at;
-  return { id: b.id, from: Date.parse(b.since ?? b.started_at ?? b.created_at) / 1000, to: end ? Date.parse(end) / 1000 : null, text: `${t().kinds[b.kind] ?? b.kind}, ${t().reasons[b.reason] ?? visible(b.reason, 30)}`, href: href('blacklist', b.id) };
+  return { id: b.id, from: Date.parse(b.since ?? b.started_at ?? b.created_at) / 1000, to: end ? Date.parse(end) / 1000 : null, text: `${typeOf(b)}, ${t().reasons[b.reason] ?? visible(b.reason, 30)}`, href: href('blacklist', b.id), look: markOf(b).look };
 }

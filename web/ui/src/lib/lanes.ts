@@ -8,6 +8,8 @@ export interface Bar {
   to: number | null;
   text: string;
   href: string;
+  /** Its colour class, if not that of its lane. */
+  look?: string;
 }
 
 /** Bars of one kind, drawn below a plot on the same line of time. */

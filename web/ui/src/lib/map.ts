@@ -13,9 +13,10 @@ export interface MapVM extends VMOverview {
 }
 
 export function toMapVM({ id, name, label = '', node, state, destination, restriction }: VM): MapVM {
-  const vm: MapVM = { id, name, label, node, state, destination, restriction, planned: !!restriction.planned?.length };
+  const vm: MapVM = { id, name, label, node, state, destination, restriction, planned: !!restriction.planned?.some((b) => !b.protects) };
   if (restriction.level !== 'none') {
     vm.level = restriction.level;
+    vm.only_protects = !!restriction.only_protects;
     vm.unconfirmed = !!restriction.not_in_force;
   }
   return vm;
@@ -27,11 +28,16 @@ export async function readMapVMs(signal: AbortSignal): Promise<MapVM[]> {
     get<Overview>('/v1/overview', { vms: true }, { signal, timeoutMs: 30_000 }),
     readAllPages<Due>('/v1/schedule', { ban: false }),
   ]);
-  const targets = due.filter((d) => d.what === 'start' && !d.block.target.all_vms).map((d) => d.only ?? d.block.target);
+  const targets = due
+    .filter((d) => d.what === 'start' && !d.block.target.all_vms && !d.block.protects)
+    .map((d) => d.only ?? d.block.target);
   const ids = new Set(targets.map((target) => target.vm));
   const accounts = new Set(targets.map((target) => target.account).filter(Boolean));
   return (vms ?? []).map((vm) => Object.assign(vm, { planned: ids.has(vm.id) || accounts.has(vm.owner) }));
 }
+
+/** Returns how much of a VM is blocked. One that is only protected counts as not blocked. */
+export const levelOf = (vm: VMOverview) => (vm.only_protects ? undefined : vm.level);
 
 /** The most urgent first. A scheduled block comes before an active one, because there is still time to prevent it. */
 export const categories = ['incident', 'lost', 'moving', 'pending', 'blocked', 'run', 'off'] as const;
@@ -42,7 +48,7 @@ function categoryOf(vm: MapVM): Category {
   if (alarm.byVM.has(vm.id)) return 'incident';
   if (vm.state === 'lost') return 'lost';
   if (vm.state === 'migrating') return 'moving';
-  if (vm.level) return 'blocked';
+  if (levelOf(vm)) return 'blocked';
   if (vm.planned) return 'pending';
   return vm.state === 'running' ? 'run' : 'off';
 }
@@ -50,7 +56,7 @@ function categoryOf(vm: MapVM): Category {
 /** Returns the CSS classes of a VM's mark. */
 export function lookOf(vm: MapVM): string {
   const category = categoryOf(vm);
-  if (!vm.level || category === 'lost') return category;
+  if (!levelOf(vm) || category === 'lost') return category;
   return `${category} blocked ${vm.level === 'partial' ? 'partly' : ''}`;
 }
 
@@ -72,7 +78,7 @@ export function summarize(vms: MapVM[], listAll: boolean): Map<string, NodeSumma
     const { counts, listed } = summaryOf(vm.node);
     const category = categoryOf(vm);
     counts[category] = (counts[category] ?? 0) + 1;
-    if (listAll || (category !== 'run' && category !== 'off')) listed.push(vm);
+    if (listAll || vm.unconfirmed || (category !== 'run' && category !== 'off')) listed.push(vm);
     if (vm.destination && vm.destination !== vm.node) summaryOf(vm.destination).listed.push(vm);
   }
   function rank(vm: MapVM): number {

@@ -1,7 +1,7 @@
 // What the page says after a write. A write only names its blocks and its subject; all statements come from reading the server again.
 import { ApiError, get, path } from './api';
 import { language, t } from './i18n.svelte';
-import { effectOf } from './restriction';
+import { effectOf, wordsFor } from './restriction';
 import { nameOf, visible } from './text';
 import { withWeekday } from './time';
 import type { Block, Receipts, Restriction, Target } from './types';
@@ -42,14 +42,15 @@ export const lateNodes = (r: Receipts): string[] => r.unconfirmed.filter((u) => 
 /** Says what a block does now, for targets on which the server has no verdict. */
 export function blockText(b: Block): string {
   const x = t().outcome;
+  const words = wordsFor(b);
   const name = visible(nameOf(b), 60);
   const time = (at = '') => withWeekday(at, language.lang);
-  if (isOver(b)) return b.since ? x.over(name) : x.cancelled(name);
-  if (b.state === 'pending') return (b.paused ? x.paused : x.scheduled)(name, time(b.starts_at));
+  if (isOver(b)) return b.since ? words.over(name) : words.cancelled(name);
+  if (b.state === 'pending') return (b.paused ? words.paused : words.scheduled)(name, time(b.starts_at));
   const sentences = [x.active(name, effectOf(b))];
   // A list also has exceptions for addresses that it may get later.
   if (b.exceptions?.length && !b.target.list) sentences.push(x.exceptions(b.exceptions.length));
-  if (b.ends_at) sentences.push(t().verdict.ends.time(time(b.ends_at)));
+  if (b.ends_at) sentences.push(words.ends.time(time(b.ends_at)));
   return sentences.join(' ');
 }
 

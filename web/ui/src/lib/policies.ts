@@ -2,7 +2,7 @@ import { t } from './i18n.svelte';
 import { accountTitle } from './accountNames.svelte';
 import { attacks, kindName, reported } from './incidents';
 import { blockWithoutPolicy, stepsFor } from './recommended.svelte';
-import { does, portText, visible } from './text';
+import { portText, rateText, visible } from './text';
 import type { Direction, NamedPolicy, StepRequest } from './types';
 
 /** Kinds of steps. Features add others, which have a parameter instead of the other fields. */
@@ -26,7 +26,7 @@ export const nameOf = (a: { name?: string; vm?: string; account?: string }): str
 /** A step in words: "after 10m: Ports tcp/25, outgoing". */
 export function stepText(s: Step): string {
   const ports = (s.ports ?? []).map((p) => (typeof p === 'string' ? p : portText(p))).join(', ');
-  const what = [t().policies.steps[s.kind] ?? s.kind, s.parameter || ports || does({ ...(s.rate ? { rate: s.rate } : {}), ...(s.redirect_to ? { redirect_to: s.redirect_to } : {}) })].filter(Boolean).join(' ');
+  const what = [t().policies.steps[s.kind] ?? s.kind, s.parameter || ports || (s.rate ? rateText(s.rate) : s.redirect_to)].filter(Boolean).join(' ');
   const way = s.direction && s.direction !== 'both' ? `, ${t().directions[s.direction]}` : '';
   return `${s.after ? `${t().policies.afterTime(s.after)} ` : ''}${visible(what, 200)}${way}${s.public_only ? `, ${t().quota.publicOnly}` : ''}`;
 }

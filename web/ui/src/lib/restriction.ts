@@ -1,56 +1,113 @@
+// Words for what a block does. They follow from its shape, so a further shape fails the type check until it has them.
 import { t } from './i18n.svelte';
-import { filterText, portText, rateText, visible } from './text';
-import type { Block, Effect, PolicyResponse, Port, Restriction } from './types';
+import { portText, rateText, visible } from './text';
+import type { Block, Direction, Effect, Peers, PolicyResponse, Port, Restriction, Shape } from './types';
+
+type Wording = 'cutOff' | 'restriction' | 'gate' | 'filter';
+const wordings: Record<Shape, Wording> = {
+  drop: 'cutOff', reject: 'cutOff', redirect: 'cutOff', new_only: 'cutOff',
+  ports: 'restriction', public_ports: 'restriction', limit: 'restriction', public_limit: 'restriction',
+  gate: 'gate',
+  keep_out: 'filter', keep_out_new: 'filter', keep_out_ports: 'filter', allow_only: 'filter',
+};
+
+/** A block, an effect, or nothing while it is being read. */
+export type Shaped = { shape?: Shape | undefined } | null | undefined;
+
+export const wordingOf = (b: Shaped): Wording => wordings[b?.shape ?? 'drop'];
+
+/** Returns the texts for a block's buttons, dialogs and outcomes. */
+export const wordsFor = (b: Shaped) => t().wordings[wordingOf(b)];
+
+/** Returns the texts for several blocks. They are those of a protection only if all blocks protect. */
+export const wordsAmong = (blocks: Block[]) => wordsFor(blocks.find((b) => !b.protects) ?? blocks[0]);
+
+/** Returns the icon and the colour class of an active block. */
+export const markOf = (b: { protects?: boolean | undefined } | undefined) =>
+  b?.protects ? ({ icon: 'shield', look: 'protects' } as const) : ({ icon: 'ban', look: 'blocked' } as const);
 
 const isMail = (p: Port) => p.protocol === 'tcp' && (!p.to || p.to === p.from) && [25, 465, 587].includes(p.from ?? 0);
+const portsText = (ports: Port[] = []) => ports.map(portText).join(', ');
+const publicOnly = (text: string) => `${text} (${t().quota.publicOnly})`;
+const andMore = (names: string[], more = 0) => [...names, ...(more > 0 ? [t().effects.more(more)] : [])].join(', ');
 
-/** Returns the addresses to which an effect is limited, or nothing if it applies to all. */
-function placeOf(e: Effect): string {
-  if (e.family) return { ipv4: 'IPv4', ipv6: 'IPv6' }[e.family];
-  return [...(e.addresses ?? []), ...(e.more_addresses ? [t().effects.more(e.more_addresses)] : [])].join(', ');
+function sendersText({ list, prefixes = [] }: Peers = {}): string {
+  const named = 3;
+  return list ? t().filters.list(visible(list, 40)) : andMore(prefixes.slice(0, named), prefixes.length - named);
 }
 
-/** Describes an effect of a block on a VM, for example "outgoing mail closed". */
-function effectText(e: Effect): string {
-  const texts = t().effects;
-  let text = texts.closed[e.direction];
-  if (e.new_only) text = texts.newOutgoing;
-  else if (e.kind === 'gate') text = texts.gate;
-  else if (e.rate) text = rateText(e.rate);
-  else if (e.ports?.length) text = texts.ports(e.ports.every(isMail) ? texts.mail : e.ports.map(portText).join(', '), e.direction);
-  if (e.public_only) text += ` (${t().quota.publicOnly})`;
-  const where = placeOf(e);
-  return where ? texts.of(where, text) : text;
+type Terms = Pick<Effect, 'shape' | 'direction' | 'ports' | 'rate' | 'from' | 'except_from' | 'family' | 'addresses' | 'more_addresses'>;
+type Phrases = Omit<ReturnType<typeof t>['clauses'], 'reasons' | 'otherReason'>;
+
+function phraseOf(e: Terms, x: Phrases): string {
+  const { filters } = t();
+  const closed = () => (e.ports?.every(isMail) ? x.mail[e.direction] : x.ports(portsText(e.ports), e.direction));
+  const limited = () => x.limit(rateText(e.rate ?? {}), e.direction);
+  switch (e.shape) {
+    case 'drop':
+    case 'reject': return x.closed[e.direction];
+    case 'redirect': return x.redirect;
+    case 'new_only': return x.newOutgoing;
+    case 'ports': return closed();
+    case 'public_ports': return publicOnly(closed());
+    case 'limit': return limited();
+    case 'public_limit': return publicOnly(limited());
+    case 'gate': return x.gate;
+    case 'keep_out': return filters.from(sendersText(e.from));
+    case 'keep_out_new': return filters.newFrom(sendersText(e.from));
+    case 'keep_out_ports': return filters.closedFor(portsText(e.ports), sendersText(e.from));
+    case 'allow_only': return filters.openFor(portsText(e.ports), sendersText(e.except_from));
+  }
 }
+
+/** Describes an effect, with the addresses to which it is limited. */
+function describe(e: Terms, x: Phrases): string {
+  const place = e.family ? { ipv4: 'IPv4', ipv6: 'IPv6' }[e.family] : andMore(e.addresses ?? [], e.more_addresses);
+  return place ? x.on(phraseOf(e, x), place) : phraseOf(e, x);
+}
+
+/** Describes all effects on a VM, for example "outgoing mail closed". */
+export const stopped = (r: Restriction): string[] => r.effects.map((e) => describe(e, t().effects));
+
+/** Describes an effect as a clause of a sentence, for example "outgoing mail is closed". */
+export const clauseOf = (e: Terms): string => describe(e, t().clauses);
 
 /** Describes the effect of a block on its target: cut off, mail closed, 10 Mbit/s. */
-export function effectOf(b: Pick<Block, 'kind' | 'direction' | 'ports' | 'rate' | 'public_only' | 'new_only' | 'from' | 'except_from'>): string {
-  if (filterText(b)) return filterText(b);
-  if (b.new_only) return t().effects.newOnly;
-  if (b.kind === 'redirect' || (b.direction === 'both' && (b.kind === 'drop' || b.kind === 'reject'))) return t().restriction.full;
-  return effectText({ kind: b.kind, direction: b.direction, public_only: !!b.public_only, ...(b.ports ? { ports: b.ports } : {}), ...(b.rate ? { rate: b.rate } : {}) });
+export function effectOf(b: Terms): string {
+  const { effects, restriction: { full } } = t();
+  return phraseOf(b, { ...effects, closed: { ...effects.closed, both: full }, redirect: full, newOutgoing: effects.newOnly });
+}
+
+/** Names the type of a block, for example "Close ports". */
+export function typeOf({ shape }: { shape: Shape }): string {
+  const { kinds } = t();
+  switch (shape) {
+    case 'drop':
+    case 'reject':
+    case 'redirect':
+    case 'ports':
+    case 'limit':
+    case 'gate': return kinds[shape];
+    case 'new_only': return kinds.drop;
+    case 'public_ports': return publicOnly(kinds.ports);
+    case 'public_limit': return publicOnly(kinds.limit);
+    case 'keep_out':
+    case 'keep_out_new':
+    case 'keep_out_ports':
+    case 'allow_only': return t().wordings.filter.name;
+  }
+}
+
+/** Returns the senders, rate, ports or server of a block, as briefly as possible. */
+export function does(b: Block): string {
+  if (wordingOf(b) === 'filter') return effectOf(b);
+  return b.rate ? rateText(b.rate) : portsText(b.ports) || (b.redirect_to ?? '');
 }
 
 /** Says which packets a block applies to, for example "both ways". */
-export const directionOf = (b: { direction: string; new_only?: boolean }): string =>
-  b.new_only ? t().blocks.newOnly : (t().directions[b.direction] ?? b.direction);
-
-/** Describes all effects on a VM that is partly blocked, in the page's language. */
-export function stopped(r: Restriction): string[] {
-  return r.effects.map(effectText);
-}
-
-/** Describes an effect as a clause of a sentence, for example "outgoing mail is closed". */
-export function clauseOf(e: Effect): string {
-  if (filterText(e)) return filterText(e);
-  const x = t().clauses;
-  let text = x.closed[e.direction];
-  if (e.new_only) text = x.newOutgoing;
-  else if (e.kind === 'gate' || e.kind === 'redirect') text = x[e.kind];
-  else if (e.rate) text = x.limit(rateText(e.rate), e.direction);
-  else if (e.ports?.length) text = e.ports.every(isMail) ? x.mail[e.direction] : x.ports(e.ports.map(portText).join(', '), e.direction);
-  if (e.public_only) text += ` (${t().quota.publicOnly})`;
-  return placeOf(e) ? x.on(text, placeOf(e)) : text;
+export function directionOf(b: { shape: Shape; direction: string }, names: Record<Direction, string> = t().directions): string {
+  if (b.shape === 'new_only') return t().blocks.newOnly;
+  return names[wordingOf(b) === 'gate' ? 'in' : (b.direction as Direction)];
 }
 
 /** Returns the reason of a block as a part of a sentence, for example "for abuse". */

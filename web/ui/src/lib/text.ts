@@ -1,7 +1,6 @@
-import { filterEffects } from '../texts/filters';
 import { t } from './i18n.svelte';
 import { short, targetOf } from './target';
-import type { Block, Peers, Port, Rate, VM } from './types';
+import type { Block, Port, Rate, VM } from './types';
 
 export { short, targetOf };
 
@@ -60,29 +59,6 @@ export function rateText(r: Rate): string {
   let i = 0;
   for (; n && n % 1000 === 0 && i < units.length - 1; i++) n /= 1000;
   return `${n} ${units[i]}`;
-}
-
-function sendersName({ list, prefixes = [] }: Peers): string {
-  const named = 3;
-  if (list) return filterEffects().list(visible(list, 40));
-  return [...prefixes.slice(0, named), ...(prefixes.length > named ? [t().effects.more(prefixes.length - named)] : [])].join(', ');
-}
-
-/** Says what a block with peers does, for example "no packets from 203.0.113.7". It is empty for other blocks. */
-export function filterText(b: Pick<Block, 'from' | 'except_from' | 'ports' | 'new_only'>): string {
-  const texts = filterEffects();
-  const ports = b.ports?.map(portText).join(', ') ?? '';
-  if (b.except_from) return texts.openFor(ports, sendersName(b.except_from));
-  if (!b.from) return '';
-  return ports ? texts.closedFor(ports, sendersName(b.from)) : (b.new_only ? texts.newFrom : texts.from)(sendersName(b.from));
-}
-
-/** Returns the ports, peers, rate or server of a block, as briefly as possible. */
-export function does(b: Pick<Block, 'rate' | 'ports' | 'redirect_to' | 'from' | 'except_from' | 'new_only'>): string {
-  if (filterText(b)) return filterText(b);
-  if (b.rate) return rateText(b.rate);
-  if (b.ports?.length) return b.ports.map(portText).join(', ');
-  return b.redirect_to ?? '';
 }
 
 /** 1234567 -> 1.23 M */

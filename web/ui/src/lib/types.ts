@@ -23,6 +23,7 @@ export type VM = api.VM & Partial<Omit<api.VMDetail, keyof api.VM>>;
 
 export const kinds = api.blockRequestKindValues;
 export type Kind = (typeof kinds)[number];
+export type Shape = api.Effect['shape'];
 export type Direction = NonNullable<api.BlockRequest['direction']>;
 
 export interface Page<T> {

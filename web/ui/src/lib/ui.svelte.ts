@@ -5,7 +5,7 @@ import { language, t } from './i18n.svelte';
 import type { Written } from './outcome';
 import { aboutField, needsAdmin, ownRefusal, plain, refusal } from './said';
 import { fleet } from './state.svelte';
-import type { PolicyResponse, Scope, Target } from './types';
+import type { PolicyResponse, Scope, Shape, Target } from './types';
 
 export interface Toast {
   id: number;
@@ -27,7 +27,7 @@ class Ui {
   /** Set while the block dialog is open: its target, if there is one, and the values of its fields. */
   block = $state.raw<{ target?: Target; label?: string; fill?: Partial<BlockForm>; several?: Pasted } | null>(null);
   /** Set while the dialog for lifting a block is open. */
-  lift = $state.raw<{ id: string; reason: string; state: string; subject: string } | null>(null);
+  lift = $state.raw<{ id: string; shape: Shape; reason: string; state: string; subject: string } | null>(null);
   /** Set while the dialog with the steps of a response is open. */
   response = $state.raw<PolicyResponse | null>(null);
   /** The VM or account that the present page is about. The block dialog begins with it. */

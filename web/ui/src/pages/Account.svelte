@@ -102,7 +102,7 @@
         {@const since = (planned ? b.starts_at : b.since) ?? b.created_at}
         <p class="notice row" data-cause={planned ? 'planned' : 'active'}>
           <a class="grow" href={href('blacklist', b.id)}>{causeText({ source: 'block', effect: b, reason: b.reason, since }, planned)}</a>
-          <Lift id={b.id} reason={b.reason} state={b.state} small />
+          <Lift id={b.id} shape={b.shape} reason={b.reason} state={b.state} small />
         </p>
       {/each}
     {/if}

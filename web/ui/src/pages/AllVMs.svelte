@@ -10,14 +10,13 @@
   import AddExemption from '../features/exemptions/AddExemption.svelte';
   import ExemptionList from '../features/exemptions/ExemptionList.svelte';
   import { send } from '../lib/api';
-  import { closesAllOf } from '../lib/closedPorts';
+  import { coveringBlock } from '../lib/bulk';
   import { t } from '../lib/i18n.svelte';
   import { Live } from '../lib/live.svelte';
-  import { effectOf } from '../lib/restriction';
+  import { does, effectOf } from '../lib/restriction';
   import { href } from '../lib/router.svelte';
   import { fleet, readAllPages } from '../lib/state.svelte';
-  import { does } from '../lib/text';
-  import type { Block, Preview } from '../lib/types';
+  import type { Block } from '../lib/types';
   import { ui } from '../lib/ui.svelte';
   const texts = $derived(t().allVMs);
   const read = (state: string) => readAllPages<Block>('/v1/blocks', { state, all_vms: true });
@@ -31,11 +30,10 @@
   let note = $state('');
   async function close(key: string) {
     const body = { target: { all_vms: true }, kind: 'ports', ports: ports.split(/[\s,]+/).filter(Boolean), direction, reason: 'manual', note, public_only: publicOnly };
-    // The dry run reads the ports. A second block would look like the first, and keep the port closed when that one is lifted.
-    const wanted = (await send<Preview>('POST', '/v1/blocks', body, { query: { dry_run: true } })).would.block;
-    const existing = wanted && live.value?.find((b) => closesAllOf(b, wanted));
+    // A second block would look like the first, and keep the port closed when that one is lifted.
+    const existing = await coveringBlock(body);
     // eslint-disable-next-line @typescript-eslint/only-throw-error -- forms show a thrown string as it is
-    if (existing) throw texts.closedAlready(existing.id);
+    if (existing) throw texts.closedAlready(existing);
     ui.showOutcome({ blocks: [await send<Block>('POST', '/v1/blocks', body, { key })] });
   }
 </script>
@@ -47,9 +45,9 @@
     <section class="panel" data-all-vms={live.value.length}>
       {#each live.value as b (b.id + b.state)}
         <div class="row body">
-          <p class="grow"><a class="mono" href={href('blacklist', b.id)}><strong>{does(b)}</strong></a> {b.from ? '' : effectOf(b)} <BlockState block={b} /></p>
+          <p class="grow"><a class="mono" href={href('blacklist', b.id)}><strong>{does(b)}</strong></a> {b.protects ? '' : effectOf(b)} <BlockState block={b} /></p>
           <AddExemption block={{ id: b.id, effect: b }} />
-          {#if fleet.sees('admin')}<Lift id={b.id} reason={b.reason} state={b.state} />{/if}
+          {#if fleet.sees('admin')}<Lift id={b.id} shape={b.shape} reason={b.reason} state={b.state} />{/if}
         </div>
       {:else}<Empty icon="shield" title={texts.empty}>{texts.emptyMore}</Empty>{/each}
     </section>

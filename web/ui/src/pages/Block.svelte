@@ -23,9 +23,9 @@
   import { Live } from '../lib/live.svelte';
   import { noteText } from '../lib/note';
   import { watchRenewals } from '../lib/renewals';
-  import { directionOf, summaryOf } from '../lib/restriction';
+  import { directionOf, does, markOf, summaryOf, typeOf, wordsFor } from '../lib/restriction';
   import { fleet } from '../lib/state.svelte';
-  import { bytes, does, nameOf, num, visible } from '../lib/text';
+  import { bytes, nameOf, num, visible } from '../lib/text';
   import { resume } from '../lib/undo';
   import { who } from '../lib/who';
   import type { Block } from '../lib/types';
@@ -34,6 +34,7 @@
   // Counters change without an event.
   const live = new Live((signal) => get<Block>(path('blocks', id), undefined, { signal }), { of: () => id, since: () => fleet.rev.blocks, everyMs: 4000 });
   const b = $derived(live.value);
+  const words = $derived(wordsFor(b));
   const error = $derived(live.error);
   let edit = $state(false);
   const open = $derived(b?.state === 'active' || b?.state === 'pending');
@@ -45,12 +46,12 @@
   {#if !b}{#if !error}<Loading />{/if}
   {:else}
     <div class="title">
-      <h1><Icon name="ban" /><span><Name text={nameOf(b)} max={60} />: {visible(summaryOf(b), 100)}</span> <BlockState block={b} /></h1>
+      <h1><Icon name={markOf(b).icon} /><span><Name text={nameOf(b)} max={60} />: {visible(summaryOf(b), 100)}</span> <BlockState block={b} /></h1>
       {#if open}
         <Do {scope} onclick={() => (edit = true)}><Icon name="edit" />{t().blocks.times}</Do>
-        {#if b.paused}<Do onclick={() => void resume(b)}><Icon name="ban" />{t().unblock.resume}</Do>{/if}
+        {#if b.paused}<Do onclick={() => void resume(b)}><Icon name={markOf(b).icon} />{words.resume}</Do>{/if}
         {#if b.target.all_vms}<AddExemption block={{ id: b.id, effect: b }} />{/if}
-        <Lift id={b.id} reason={b.reason} state={b.state} />
+        <Lift id={b.id} shape={b.shape} reason={b.reason} state={b.state} />
       {:else if !b.target.all_vms}<BlockAgain block={b} />{/if}
     </div>
     {#if error}<Problem {error} />{/if}
@@ -58,12 +59,12 @@
     {#if b.confirm_by}<ConfirmBar block={b} onchange={(x) => (live.value = x)} />{/if}
     <div class="cols">
       <section class="panel">
-        <header><h2>{t().blocks.what}</h2></header>
+        <header><h2>{words.name}</h2></header>
         <dl class="facts body">
           <dt>{t().vms.id}</dt><dd class="mono">{b.id}</dd>
           <dt>{t().blocks.target}</dt><dd><TargetName target={b.target} name={b.vm_name} label={b.target_label} gone={b.target_gone} /></dd>
           {#if b.holder}<dt>{t().block.holder}</dt><dd data-holder><TargetName target={b.holder} /></dd>{/if}
-          <dt>{t().blocks.kind}</dt><dd>{t().kinds[b.kind]} <span class="mono"><Name text={does(b)} max={400} /></span> · {directionOf(b)}{#if b.public_only}{' '}· {t().quota.publicOnly}{/if}</dd>
+          <dt>{t().blocks.kind}</dt><dd>{typeOf(b)} <span class="mono"><Name text={does(b)} max={400} /></span> · {directionOf(b)}</dd>
           <dt>{t().blocks.reason}</dt><dd><Name text={t().reasons[b.reason] ?? b.reason} /></dd>
           {#if b.note}<dt>{t().block.note}</dt><dd><Name text={noteText(b.note)} max={4096} lines /></dd>{/if}
           {#if b.public_note}<dt>{t().block.publicNote}</dt><dd><Name text={b.public_note} max={4096} lines /></dd>{/if}
@@ -71,8 +72,8 @@
           <dt>{t().blocks.created}</dt><dd><Time at={b.created_at} /></dd>
           {#if b.starts_at}<dt>{t().block.start}</dt><dd><Time at={b.starts_at} /></dd>{/if}
           {#if b.since}<dt>{t().blocks.since}</dt><dd><Time at={b.since} /> (<Time at={b.since} relative />)</dd>{/if}
-          <dt>{t().blocks.until}</dt><dd>{#if b.lifted_at}<Time at={b.lifted_at} /> · <Name text={who(b.lifted_by ?? '')} />{:else if renews(b)}{t().due.whileOpen}{:else if b.ends_at}<Time at={b.ends_at} /> (<Time at={b.ends_at} relative />){:else}{t().block.ends['']}{/if}</dd>
-          {#if b.unblock_note}<dt>{t().unblock.note}</dt><dd data-unblock-note><Name text={b.unblock_note} max={4096} lines /></dd>{/if}
+          <dt>{t().blocks.until}</dt><dd>{#if b.lifted_at}<Time at={b.lifted_at} /> · <Name text={who(b.lifted_by ?? '')} />{:else if renews(b)}{t().due.whileOpen}{:else if b.ends_at}<Time at={b.ends_at} /> (<Time at={b.ends_at} relative />){:else}{words.noEnd}{/if}</dd>
+          {#if b.unblock_note}<dt>{words.liftNote}</dt><dd data-unblock-note><Name text={b.unblock_note} max={4096} lines /></dd>{/if}
           {#if b.counters}<dt>{t().blocks.dropped}</dt><dd class="num">{num(b.counters.packets, language.lang)} ({bytes(b.counters.bytes)})</dd>{/if}
           {#each b.upstream ?? [] as r, i (i)}<dt>{t().blocks.upstream}</dt><dd><span class="mono"><Unbroken text={r.route} /></span> {r.at ? t().blocks.discards(r.peer ?? '', r.node ?? '') : (r.why ?? '')}</dd>{/each}
         </dl>

@@ -25,10 +25,10 @@
   import { isOver } from '../lib/outcome';
   import { Paged } from '../lib/paged.svelte';
   import { watchRenewals } from '../lib/renewals';
-  import { directionOf, isAutomatic } from '../lib/restriction';
+  import { directionOf, does, isAutomatic, typeOf } from '../lib/restriction';
   import { href, router } from '../lib/router.svelte';
   import { fleet, readAllPages } from '../lib/state.svelte';
-  import { does, looksLikePrefix, num, oneLine } from '../lib/text';
+  import { looksLikePrefix, num, oneLine } from '../lib/text';
   import { kinds, type Block, type Due } from '../lib/types';
   import { ui } from '../lib/ui.svelte';
   import { who } from '../lib/who';
@@ -160,11 +160,11 @@
                         <span class="small muted" title={t().blocks.actor}><Icon name="user" /> <Name text={who(b.actor)} max={22} /></span>
                       </span>
                     </td>
-                    <td data-label={t().blocks.kind}><span>{t().kinds[b.kind]} <span class="mono small does"><Name text={does(b)} max={400} /></span>{#if b.public_only}{' '}<span class="badge">{t().quota.publicOnly}</span>{/if}{#if b.direction !== 'both'}{' '}<span class="badge">{directionOf(b)}</span>{/if}</span></td>
+                    <td data-label={t().blocks.kind}><span>{typeOf(b)} <span class="mono small does"><Name text={does(b)} max={400} /></span>{#if b.direction !== 'both' && !b.protects}{' '}<span class="badge">{directionOf(b)}</span>{/if}</span></td>
                     <td data-label={t().blocks.since} class="nowrap"><Time at={b.since ?? b.created_at} relative /></td>
                     <td data-label={t().blocks.until}>{#if b.lifted_at}<Time at={b.lifted_at} relative />{:else if renews(b)}{t().due.whileOpen}{:else if b.ends_at}<Time at={b.ends_at} relative />{:else}<span class="muted">–</span>{/if}</td>
                     <td data-label={t().blocks.dropped} class="right num">{b.counters ? num(b.counters.packets, language.lang) : '–'}</td>
-                    <td class="actions">{#if isOpen}<Lift id={b.id} reason={b.reason} state={b.state} subject={search} small />{:else if !b.target.all_vms}<BlockAgain block={b} small />{/if}</td>
+                    <td class="actions">{#if isOpen}<Lift id={b.id} shape={b.shape} reason={b.reason} state={b.state} subject={search} small />{:else if !b.target.all_vms}<BlockAgain block={b} small />{/if}</td>
                   </tr>
                 {/each}
               </tbody>

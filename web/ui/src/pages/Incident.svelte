@@ -23,13 +23,14 @@
   import { later } from '../lib/later';
   import { Live } from '../lib/live.svelte';
   import { block } from '../lib/respond';
+  import { wordsAmong } from '../lib/restriction';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
   import { Stretch } from '../lib/stretch.svelte';
   import { bytes, visible } from '../lib/text';
   import { span } from '../lib/time';
   import { who } from '../lib/who';
-  import { endText, incidentState } from '../texts/incidentState';
+  import { endText } from '../texts/incidentState';
   let { id }: { id: string } = $props();
   const live = new Live((signal) => readStory(id, signal), { of: () => id, since: () => fleet.rev.objects + fleet.rev.blocks, everyMs: 2000 });
   const story = $derived(live.value);
@@ -86,7 +87,7 @@
     {#if live.error}<Problem error={live.error} />{/if}
     {#if i.ended}
       <p class="notice" data-end-reason={i.end_reason ?? ''}><Icon name="info" /><span>{endText(i)}.
-        {#if i.active_blocks}<strong>{incidentState().blockOn}</strong>{:else if story.blocks.some((b) => b.state === 'lifted' || b.state === 'ended')}{incidentState().blockOff}{/if}</span></p>
+        {#if i.active_blocks}<strong>{wordsAmong(story.blocks.filter((b) => b.state === 'active')).stillOn}</strong>{:else if story.blocks.some((b) => b.state === 'lifted' || b.state === 'ended')}{wordsAmong(story.blocks).hasEnded}{/if}</span></p>
     {/if}
     {#if i.vm && i.active_blocks}<BlockedAttempts blocks={i.active_blocks} vm={i.vm} />{/if}
     {#if i.vm && i.restriction && (!i.ended || i.active_blocks)}<Verdict subject={{ vm: i.vm }} blocks={story.blocks} banners={false} />{/if}

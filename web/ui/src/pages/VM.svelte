@@ -91,7 +91,7 @@
       <Verdict subject={{ vm: vm.id }} blocks={[...(vm.holds ?? []), ...(vm.pending ?? [])]} otherReasons={vm.other_reasons} gone={vm.state === 'gone'} />
     </PageHeader>
     {#if error}<Problem {error} />{/if}
-    {#if vm.restriction.not_in_force}<NotCutOff vms={[{ vm: vm.id, name: vm.name, node: vm.node, why: vm.restriction.not_in_force, ...(vm.restriction.not_lifted ? {} : code) }]} kind={vm.restriction.level === 'full' ? 'drop' : 'ports'} />{/if}
+    {#if vm.restriction.not_in_force}<NotCutOff vms={[{ vm: vm.id, name: vm.name, node: vm.node, why: vm.restriction.not_in_force, ...(vm.restriction.not_lifted ? {} : code) }]} block={vm.restriction.level === 'full' ? null : { shape: vm.restriction.only_protects ? 'gate' : 'ports' }} />{/if}
     {#if vm.restriction.not_lifted}<StillBlocked vms={[{ vm: vm.id, name: vm.name, node: vm.node, why: vm.restriction.not_lifted, ...code }]} />{/if}
     {#if notClosed}<p class="notice warn"><Icon name="warn" /><bdi>{t().allVMs.notInForce(visible(notClosed, 200))}</bdi></p>{/if}
     {#if vm.owner_unconfirmed}<p class="notice warn"><Icon name="warn" /><span>{t().successors.unconfirmed}</span></p>{/if}

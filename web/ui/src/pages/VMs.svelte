@@ -28,7 +28,7 @@
   /** The selected VMs, also those that the present filters hide. */
   const chosen = new SvelteMap<string, Choice>();
   function tick(v: VM) {
-    if (!chosen.delete(v.id)) chosen.set(v.id, { target: { vm: v.id }, name: vmTitle(v), hint: v.owner, blocked: v.blocked, on: true });
+    if (!chosen.delete(v.id)) chosen.set(v.id, { target: { vm: v.id }, name: vmTitle(v), hint: v.owner, blocked: v.blocked && !v.restriction.only_protects, on: true });
   }
   const all = $derived(list.items.length > 0 && list.items.every((v) => chosen.has(v.id)));
   /** Selects all VMs that the filters find, also those that the table has not read yet. */

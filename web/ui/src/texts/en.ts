@@ -2,6 +2,7 @@
 import type { Block, Direction, Problem } from '../lib/types';
 import { incidentNames } from './incidentNames';
 import { outcome } from './outcome.en';
+import { filters, wordings } from './shapes.en';
 import { unblock } from './unblock.en';
 
 const plural = (n: number, one: string, many: string) => (n === 1 ? one : many);
@@ -93,7 +94,7 @@ export const en = {
     },
     title: 'All VMs', group: 'Group by', groups: { node: 'by node', owner: 'by account' }, colour: 'Colour', colours: { level: 'Blocked', traffic: 'Traffic', incident: 'Incidents' }, all: (n: string) => `${n} VMs`,
   },
-  flight: { title: 'Taking effect', block: 'Block', lift: 'Unblock', all: (n: number) => `on all ${n} nodes`, waiting: (n: number, of: number) => `on ${n} of ${of} nodes, waiting for`, notBlocked: 'not in force yet', notLifted: 'may still be in force' },
+  flight: { title: 'Taking effect', all: (n: number) => `on all ${n} nodes`, waiting: (n: number, of: number) => `on ${n} of ${of} nodes, waiting for`, notBlocked: 'not in force yet', notLifted: 'may still be in force' },
   drops: { title: 'Packets dropped per second', by: 'Group by', reason: 'Reason', node: 'Node', none: 'Nothing was dropped', silent: (n: string) => `No data from: ${n}` },
   plot: {
     range: 'Time range', earlier: 'Earlier', later: 'Later', closer: 'Zoom in', wider: 'Zoom out', back: 'Reset zoom', cursor: 'values at a time',
@@ -146,19 +147,22 @@ export const en = {
     bound: 'limited to its addresses', macs: 'limited to its MAC addresses only', not: 'not in force', dropped: (n: number) => `${plural(n, 'packet', 'packets')} dropped`,
   },
   targets: { vm: 'VM', prefix: 'Address', account: 'Account', list: 'List' },
-  states: { active: 'active', pending: 'scheduled', lifted: 'unblocked', ended: 'ended' },
+  states: { active: 'active', pending: 'scheduled', ended: 'ended' },
   vmStates: { declared: 'added manually', running: 'running', migrating: 'migrating', stopped: 'stopped', lost: 'lost', gone: 'gone' },
   restriction: { none: 'not blocked', partial: 'partly blocked', full: 'cut off', notYet: 'not in force yet', wouldBe: (what: string) => `would be ${what}`, notLifted: 'may still be cut off', planned: 'will be blocked', uncertain: 'unknown', away: (node: string) => `${node} does not answer, so nobody knows whether packets pass.`, stays: 'It stays restricted:' },
+  protection: { active: 'attack protection', planned: 'protection scheduled', keptOut: 'kept away from some VMs' },
   effects: {
-    mail: 'mail', more: (n: number) => `${n} more ${plural(n, 'address', 'addresses')}`, of: (where: string, text: string) => `${where} ${text}`,
+    more: (n: number) => `${n} more ${plural(n, 'address', 'addresses')}`, on: (text: string, where: string) => `${where} ${text}`,
     newOnly: 'new connections from it blocked', newOutgoing: 'new outgoing connections closed',
-    closed: { both: 'closed', in: 'incoming closed', out: 'outgoing closed' }, gate: 'new connections limited', ports: (what: string, way: 'both' | 'in' | 'out') => `${{ both: '', in: 'incoming ', out: 'outgoing ' }[way]}${what} closed`,
+    closed: { both: 'closed', in: 'incoming closed', out: 'outgoing closed' }, gate: 'new connections limited', redirect: 'closed',
+    mail: { both: 'mail closed', in: 'incoming mail closed', out: 'outgoing mail closed' }, limit: (rate: string) => rate,
+    ports: (ports: string, way: Direction) => `${{ both: '', in: 'incoming ', out: 'outgoing ' }[way]}${ports} closed`,
   },
-  notCutOff: { cutOff: 'is NOT cut off yet:', restricted: 'is NOT restricted yet:', why: (node: string, why: string) => `it runs on ${node}; ${why}` },
-  stillBlocked: { by: 'is still blocked', others: 'for reasons that you may not read', node: (node: string, why: string) => `It may still be cut off: it runs on ${node}; ${why}` },
+  runsOn: (node: string, why: string) => `it runs on ${node}; ${why}`,
+  stillBlocked: { by: 'is still blocked', others: 'for reasons that you may not read' },
   roles: { leader: 'leader', voter: 'voter', follower: 'non-voter' },
   nodeStates: { active: 'active', drained: 'drained', retired: 'retired' },
-  kinds: { drop: 'Cut off', reject: 'Cut off, tell the sender', limit: 'Slow down', ports: 'Close ports', redirect: 'Show suspension page', gate: 'Gate: known clients first' } as Record<string, string>,
+  kinds: { drop: 'Cut off', reject: 'Cut off, tell the sender', limit: 'Slow down', ports: 'Close ports', redirect: 'Show suspension page', gate: 'Gate: known clients first' },
   kindHints: {
     drop: 'Discards every packet.', reject: 'Discards every packet and tells the sender so.', limit: 'Limits traffic to a rate.', ports: 'Discards packets to these ports only.',
     redirect: 'Answers visitors with the suspension page, discards the rest.',
@@ -215,13 +219,15 @@ export const en = {
     publicNote: 'Note for the customer', publicNoteHint: 'Shown on the customer page: why, and what to do',
     note: 'Note', noteHint: 'For your colleagues: ticket, who asked, what was seen', impact: 'Impact', impactEmpty: 'Select a target to preview the affected VMs and nodes.',
     incomplete: 'Enter the missing target, ports, rate or times.', confirmWithin: 'Auto-revert', noNet: 'none', confirmHint: 'The block ends by itself unless somebody confirms it in this time.', force: 'Override the size limit (force)', upstream: 'The uplink is full: have upstream routers discard what comes in, too',
-    later: 'The block starts on schedule, even without quorum.', go: 'Block now', schedule: 'Schedule', busy: 'Blocking …', doneTitle: 'Block created', show: 'View block',
+    later: 'The block starts on schedule, even without quorum.', schedule: 'Schedule', busy: 'Blocking …', show: 'View block',
     staysOpen: (vm: string, list: string) => `Only this address of ${vm} is blocked. These stay open: ${list}. To cut it off, block the VM.`,
   },
+  wordings,
+  filters,
   unblock,
   undo: {
     go: 'Undo',
-    refused: (n: number, why: string) => `${n} could not be undone: ${why}`, again: 'Block again',
+    refused: (n: number, why: string) => `${n} could not be undone: ${why}`,
   },
   impact: {
     vms: (n: number) => plural(n, 'VM', 'VMs'), nodes: (n: number) => plural(n, 'node', 'nodes'), addresses: (n: number) => plural(n, 'address', 'addresses'), on: 'on', more: (n: string) => `and ${n} more`,
@@ -241,23 +247,19 @@ export const en = {
   blocks: {
     newOnly: 'only new connections',
     views: 'Views', tabs: { active: 'Active', pending: 'Scheduled', lifted: 'Unblocked', ended: 'Ended', all: 'All' }, id: 'Block', target: 'Target', targetFilter: 'Name, address, MAC, account, note or id', state: 'Status', reason: 'Reason', anyReason: 'Any reason', kind: 'Type', anyKind: 'Any type',
-    actor: 'By', since: 'Since', until: 'Until', dropped: 'Dropped', created: 'Created', what: 'Block', unconfirmed: 'ends', none: 'No matching blocks', empty: 'Nothing is blocked', emptyOther: 'No results',
+    actor: 'By', since: 'Since', until: 'Until', dropped: 'Dropped', created: 'Created', unconfirmed: 'ends', none: 'No matching blocks', empty: 'Nothing is blocked', emptyOther: 'No results',
     emptyMore: 'Press b, or Block above: type a part of a name or address, check the impact, and confirm.',
-    choose: (id: string) => `Select ${id}`, chooseAll: 'Select all', chosen: (n: number) => `${n} selected`, unchoose: 'Clear', liftChosen: (n: number) => `Unblock ${n}`, lift: 'Unblock', cancel: 'Cancel block',
-    liftTitle: 'Unblock', liftAsk: (reason: string) => `Only this block ends, which was set ${reason}. Other blocks stay.`, freed: 'No other block cuts it off.', cancelAsk: 'The scheduled block will not start.',
+    choose: (id: string) => `Select ${id}`, chooseAll: 'Select all', chosen: (n: number) => `${n} selected`, unchoose: 'Clear', lift: 'Unblock', freed: 'No other block cuts it off.',
     upstream: 'Upstream router', discards: (peer: string, node: string) => `was sent to ${peer} by ${node}`,
     bulkTitle: (n: number) => `Unblock ${n}`, bulkAsk: 'All of these blocks end. Other blocks stay.', bulkRefused: (n: number) => `${n} could not be unblocked:`,
     fullBlock: 'full block',
-    gone: 'VM is gone', goneMore: 'The blocked VM is on no node: it is shelved, powered off or deleted. The block applies again if the VM comes back; unblock if it is no longer needed.',
+    gone: 'VM is gone', goneMore: 'The VM is on no node: it is shelved, powered off or deleted. This applies again if the VM comes back; end it if it is no longer needed.',
     startedMeanwhile: 'The block has started meanwhile, so its start can no longer be changed.',
     changedMeanwhile: 'Somebody else has changed the same field meanwhile. Save again to replace their change.',
-    times: 'Edit', editTitle: 'Edit block', startHint: 'Empty: at once.', endHint: 'Empty: until somebody unblocks.', nothingChanged: 'Nothing was changed.',
+    times: 'Edit', startHint: 'Empty: at once.', endHint: 'Empty: until somebody ends it.', nothingChanged: 'Nothing was changed.',
   },
   due: {
     renewed: 'is renewed', whileOpen: 'as long as its policy responds to the incident',
-    next: {
-      start: (name: string, at: string) => `A block of ${name} is scheduled from ${at}.`, end: (name: string, at: string) => `A block of ${name} lasts until ${at}.`,
-    },
     title: 'Schedule', start: 'starts', end: 'ends', unconfirmed: 'ends unless confirmed', at: 'Time', whatHead: 'Event', line: 'Upcoming', range: 'Range', ranges: ['1 h', '6 h', '1 d', '7 d', '30 d'], lineLabel: (n: number) => `Timeline with ${n} due times; the table below has them`,
     empty: 'Nothing scheduled', emptyMore: 'A block that starts later, or has an end, is shown here. The fleet keeps the time, exactly once and never early.',
   },
@@ -285,7 +287,7 @@ export const en = {
     story: {
       began: (kind: string) => `${kind} detected`, looked: (n: number, node: string) => `${node} sampled ${n} ${plural(n, 'packet', 'packets')}`, notLooked: (why: string) => `No packets were seen: ${why}`, moved: (node: string) => `The VM moved to ${node}`,
       asked: (node: string) => `Palisade is asked to move the VM to ${node}`, notMoved: (node: string, why: string) => `The VM was not moved to ${node}${why && `: ${why}`}`, second: (address: string) => `Clients also reach the VM at ${address}`,
-      blocked: (why: string, what: string) => `A block was set ${why}${what && `: ${what}`}`, lifted: (why: string) => `The block ${why} was lifted`, over: (why: string) => `The block ${why} expired`, closed: 'The case is closed',
+      closed: 'The case is closed',
     },
     seen: 'Packet sample', notSeen: 'No packets have been sampled yet.', packets: (size: string) => `Packets (${size})`, sources: 'Top sources', destinations: 'Top destinations', fromPorts: 'Source ports', toPorts: 'Destination ports',
     proven: 'not forged', different: (n: number) => `${n} distinct`, many: 'Many; none stands out.', sample: (n: number, of: number, node: string) => `${n} packets, ${of > 1 ? `one of ${of}, ` : ''}seen by ${node}.`, forged: 'An attacker can forge source addresses. Block only those that are marked as not forged.',
@@ -457,16 +459,11 @@ export const en = {
     online: 'Online.', someOnline: (n: number, of: number) => `${n} of ${of} VMs ${plural(n, 'is', 'are')} online.`,
     off: { vm: 'The VM is switched off.', goneVM: 'The VM is on no node.', account: 'All its VMs are switched off.' }, noVMs: 'The account has no VMs.',
     cutOff: 'Cut off from the network.', restricted: (what: string) => (what ? `Partly blocked: ${what}.` : 'Partly blocked.'), anotherPlanned: 'Another block is scheduled.', isPlanned: 'A block is scheduled.',
+    protected: (what: string) => `Protection is on: ${what}.`, protectionPlanned: 'Protection is scheduled.',
+    keptOut: 'Filters keep it away from some VMs.',
     onSeveral: (what: string) => `${what} for one or more VMs`, onSome: (what: string, n: number, of: number) => `${what} for ${n} of ${of} VMs`,
     uncertain: 'It is not certain whether packets pass.', not_enforced: 'Its blocks have no effect, because its node only watches.',
-    since: (why: string, at: string) => `It has been blocked ${why} since ${at}.`,
-    byPolicy: (policy: string, incident: string, at: string) => `The policy “${policy}” has blocked it since ${at} because of “${incident}”.`,
     byQuota: (at: string) => `The traffic quota has been used up since ${at}.`, forAll: 'This is the rule for all VMs.',
-    planned: (why: string, at: string, what: string) => `From ${at}, ${what} ${why}.`,
-    ends: {
-      time: (at: string) => `The block stays until ${at}.`, period: (at: string) => `The block stays until ${at}, or until traffic is added.`,
-      incident: () => 'The block stays as long as the incident is open.', person: () => 'The block stays until somebody ends it.',
-    },
     policy: (name: string) => `the policy “${name}”`, setBy: (who: string) => `It was set by ${who}.`,
     antiSpoofing: (n: number, of: number) => `Anti-spoofing is switched on${n < of ? ` for ${n} of ${of} VMs` : ''}.`,
   },

@@ -4,6 +4,10 @@ import { language, type Lang } from '../lib/i18n.svelte';
 const en = {
   intro: 'Enter an address or a VM for one end or both. The nodes that such packets pass say what they do with them.',
   exceptClosed: 'passes, except to closed ports',
+  exceptFiltered: 'passes, except to some VMs',
+  except: 'These filters keep the address away from their VMs:',
+  dependsOnSender: 'depends on the sender',
+  senderFilters: 'The answer depends on the sender, because of these filters:',
   closed: 'Closed ports:',
   opposite: 'In the opposite direction',
   path: (nodes: string) => `The packets pass ${nodes}`,
@@ -13,6 +17,10 @@ const en = {
 const ru: typeof en = {
   intro: 'Укажите адрес или машину для одной стороны или для обеих. Узлы на пути таких пакетов скажут, что они с ними делают.',
   exceptClosed: 'проходит, кроме закрытых портов',
+  exceptFiltered: 'проходит, но не ко всем машинам',
+  except: 'Эти фильтры не пускают адрес к своим машинам:',
+  dependsOnSender: 'зависит от отправителя',
+  senderFilters: 'Ответ зависит от отправителя из-за этих фильтров:',
   closed: 'Закрытые порты:',
   opposite: 'В обратную сторону',
   path: (nodes) => `Пакеты идут через ${nodes}`,

@@ -4,10 +4,6 @@ const blocks = (n: number) => `${n} ${n === 1 ? 'block' : 'blocks'}`;
 export const outcome = {
   active: (name: string, what: string) => `${name}: ${what} on all nodes.`,
   exceptions: (n: number) => `It has ${n} ${n === 1 ? 'exemption' : 'exemptions'}.`,
-  scheduled: (name: string, at: string) => `A block of ${name} is scheduled from ${at}.`,
-  paused: (name: string, at: string) => `The block of ${name} is paused, and returns on ${at}.`,
-  over: (name: string) => `${name} is no longer restricted by this block.`,
-  cancelled: (name: string) => `The scheduled block of ${name} is cancelled.`,
   counts: {
     active: (n: number) => `${blocks(n)} in force.`,
     pending: (n: number) => `${blocks(n)} scheduled.`,

@@ -3,10 +3,6 @@ import type { outcome as english } from './outcome.en';
 export const outcome: typeof english = {
   active: (name, what) => `${name}: ${what}, на всех узлах.`,
   exceptions: (n) => `Исключений: ${n}.`,
-  scheduled: (name, at) => `Блокировка ${name} назначена на ${at}.`,
-  paused: (name, at) => `Блокировка ${name} приостановлена и вернётся ${at}.`,
-  over: (name) => `${name}: это ограничение снято.`,
-  cancelled: (name) => `${name}: запланированная блокировка отменена.`,
   counts: {
     active: (n) => `Действует блокировок: ${n}.`,
     pending: (n) => `Запланировано блокировок: ${n}.`,

@@ -11,6 +11,7 @@
   import { t } from '../../lib/i18n.svelte';
   import { later } from '../../lib/later';
   import { onChange } from '../../lib/live.svelte';
+  import { markOf, wordsFor } from '../../lib/restriction';
   import { href } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { needsAdmin, plain, refusal, warningOf } from '../../lib/said';
@@ -207,7 +208,7 @@
   {#if text}<p class="notice warn" data-warning><Icon name="warn" /><strong><Said text={text} max={600} /></strong></p>{/if}
 {/snippet}
 
-<Dialog title={done ? t().block.doneTitle : t().block.title} wide={!done && !results} {onclose}>
+<Dialog title={done ? wordsFor(done).added : t().block.title} wide={!done && !results} {onclose}>
   {#if results}<SeveralDone sent={results.sent} results={results.of} {began} />
   {:else if done}
     <div class="stack">
@@ -269,12 +270,12 @@
   {#snippet footer()}
     {#if done || results}
       {#if undo}<Undo of={undo} done={onclose} />{/if}
-      {#if done && open}<Lift id={done.id} reason={done.reason} state={done.state} />{/if}
+      {#if done && open}<Lift id={done.id} shape={done.shape} reason={done.reason} state={done.state} />{/if}
       <button type="button" class="btn main" onclick={onclose}>{t().common.close}</button>
     {:else}
       <span class="small muted grow">{#if preview?.impact}<strong>{preview.impact.count_vms} {t().impact.vms(preview.impact.count_vms)}{preview.impact.addresses > 0 ? `, ${preview.impact.addresses} ${t().impact.addresses(preview.impact.addresses)}` : ''}</strong>{' '}{/if}{planned ? t().block.later : ''}</span>
       <button type="button" class="btn" onclick={onclose}>{t().common.cancel}</button>
-      <Do look="main" scope={billing ? 'billing' : 'operator'} why={blocked} {busy} onclick={() => void block()}><Icon name="ban" />{busy ? t().block.busy : pasted ? (planned ? t().block.planSeveral : t().block.goSeveral)(chosen.length) : planned ? t().block.schedule : t().block.go}</Do>
+      <Do look="main" scope={billing ? 'billing' : 'operator'} why={blocked} {busy} onclick={() => void block()}><Icon name={markOf(preview?.would.block).icon} />{busy ? t().block.busy : pasted ? (planned ? t().block.planSeveral : t().block.goSeveral)(chosen.length) : planned ? t().block.schedule : wordsFor(preview?.would.block).add}</Do>
     {/if}
   {/snippet}
 </Dialog>

@@ -15,5 +15,5 @@
 {#if warning}<p class="notice warn" data-warning><Icon name="warn" /><strong><Said text={warning} max={600} /></strong></p>{/if}
 <Outlasted {block} />
 <ChangedHands of={impact?.changed_hands} />
-<NotCutOff vms={block?.not_cut_off} kind={block?.kind} />
+<NotCutOff vms={block?.not_cut_off} {block} />
 {#if target?.prefix && impact}<OpenAddresses address={target.prefix} vms={impact.vms} />{/if}

@@ -2,7 +2,7 @@
   // Opens the block dialog, or that for filters, with the values of a block that has ended.
   import FilterDialog from '../../features/filters/FilterDialog.svelte';
   import { ratesOf } from '../../lib/blockForm';
-  import { t } from '../../lib/i18n.svelte';
+  import { markOf, wordsFor } from '../../lib/restriction';
   import { fleet } from '../../lib/state.svelte';
   import { isIncoming } from '../../lib/target';
   import { nameOf, portText } from '../../lib/text';
@@ -25,7 +25,7 @@
   }
 </script>
 
-<Do look={small ? 'small' : ''} scope={fleet.liftScope(b.reason)} label={`${t().undo.again}: ${b.id}`} onclick={open}><Icon name="ban" />{t().undo.again}</Do>
+<Do look={small ? 'small' : ''} scope={fleet.liftScope(b.reason)} label={`${wordsFor(b).again}: ${b.id}`} onclick={open}><Icon name={markOf(b).icon} />{wordsFor(b).again}</Do>
 {#if askingForSenders}
   <div class="outside-of-cell">
     <FilterDialog target={b.target} field={b.from ? 'from' : 'except_from'} earlier={b} {length} onclose={() => (askingForSenders = false)} />

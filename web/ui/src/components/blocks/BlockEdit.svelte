@@ -5,6 +5,7 @@
   import { t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';
   import { isOver, readBlock } from '../../lib/outcome';
+  import { wordsFor } from '../../lib/restriction';
   import { TypedTime } from '../../lib/typedTime.svelte';
   import type { Block, BlockPatch, Preview } from '../../lib/types';
   import { refusal } from '../../lib/said';
@@ -128,7 +129,7 @@
   const plus = (ms: number) => ends.problem || ends.set(new Date((endsAt || from ? Date.parse(endsAt || from) : Date.now()) + ms).toISOString());
 </script>
 
-<Dialog title={t().blocks.editTitle} {onclose}>
+<Dialog title={wordsFor(block).edit} {onclose}>
   <div class="stack">
     {#if done}<Outcome blocks={[done]} {began} />
     {:else}

@@ -9,6 +9,7 @@
   import Name from '../common/Name.svelte';
   import ProtectedNotice from '../protected/ProtectedNotice.svelte';
   let { impact, target }: { impact: Impact | undefined; target: Target } = $props();
+  const overlaps = $derived(impact?.overlaps.filter((b) => !b.protects) ?? []);
   const n = (x: number) => num(x, language.lang);
 </script>
 
@@ -24,8 +25,8 @@
   {#if impact.services?.length}<p class="small" data-services>{t().impact.services} <Name text={impact.services.map((s) => s.name).join(', ')} max={200} /></p>{/if}
   <p class="small muted">{t().impact.everywhere(fleet.members.length)}</p>
   <ProtectedNotice {impact} />
-  {#if impact.overlaps.length}
-    <p class="small">{t().impact.overlaps} {#each impact.overlaps.slice(0, 6) as b, i (b.id)}{i ? ', ' : ''}<a href={href('blacklist', b.id)} target="_blank">{reasonOf(b.reason)}</a>{/each}{#if impact.overlaps.length > 6} …{/if}</p>
+  {#if overlaps.length}
+    <p class="small">{t().impact.overlaps} {#each overlaps.slice(0, 6) as b, i (b.id)}{i ? ', ' : ''}<a href={href('blacklist', b.id)} target="_blank">{reasonOf(b.reason)}</a>{/each}{#if overlaps.length > 6} …{/if}</p>
   {/if}
 {/if}
 

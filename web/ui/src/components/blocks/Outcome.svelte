@@ -5,6 +5,7 @@
   import { Live } from '../../lib/live.svelte';
   import { blockText, countsText, isOver, lastOf, lateNodes, readBlock, readVerdict, type Written } from '../../lib/outcome';
   import { ReceiptWatch } from '../../lib/receipts.svelte';
+  import { effectOf } from '../../lib/restriction';
   import { href } from '../../lib/router.svelte';
   import { whyOf } from '../../lib/said';
   import { fleet } from '../../lib/state.svelte';
@@ -19,6 +20,7 @@
   import NotCutOff from './NotCutOff.svelte';
   import Outlasted from './Outlasted.svelte';
   import ReceiptList from './ReceiptList.svelte';
+  import TargetName from './TargetName.svelte';
   interface Props extends Written {
     /** performance.now() of the click. Without it, no times are shown. */
     began?: number;
@@ -64,6 +66,7 @@
   const isAwaited = (why: Pick<Partial<LateVM>, 'why_code'> | null | undefined) => why?.why_code === 'unconfirmed';
   const verdictUnsure = $derived(details?.state === 'uncertain' || details?.state === 'not_enforced');
   const verdictInDoubt = $derived(verdictUnsure && !isAwaited(now?.verdict));
+  const keptOut = $derived(verdictUnsure ? [] : (now?.verdict?.kept_out_by ?? []));
   const subjectNode = $derived(fleet.vms.get(given?.target.vm ?? '')?.node);
   /**
    * A VM's packets depend on its own node, and those of other targets on any. The receipts name the VMs of a whole block. Of a part that
@@ -83,7 +86,8 @@
   /** The write was meant to free its subject, but something else restricts it. */
   const stays = $derived.by(() => {
     if (!now?.verdict) return remaining.length > 0 || stillBlocked.length > 0;
-    return now.verdict.level !== 'none' && !details?.active.some((c) => blocks.some((b) => b.id === c.block));
+    if (now.verdict.level === 'none' || now.verdict.only_protects) return false;
+    return !details?.active.some((c) => blocks.some((b) => b.id === c.block));
   });
 
   const headline = $derived.by(() => {
@@ -91,7 +95,8 @@
     const name = subject ? visible(nameOf(subject), 60) : '';
     if (details && (verdictInDoubt || (settled && !inDoubt))) {
       const kind = subject?.target.vm ? 'vm' : subject?.target.account ? 'account' : 'address';
-      return `${name}: ${headlineOf(details, kind)}`;
+      if (!keptOut.length) return `${name}: ${headlineOf(details, kind)}`;
+      return `${name}: ${details.active.length ? headlineOf(details, kind) : ''} ${t().verdict.keptOut}`;
     }
     if (!now || !receipts) return settled ? x.noChange(name) : t().common.loading;
     const nodes = lateNodes(receipts).map((id) => visible(fleet.nodeName(id), 30));
@@ -129,6 +134,13 @@
         <p><a href={href('blacklist', c.block)}>{causeText(c, planned)}</a> {c.ends === 'person' ? '' : endText(c)}</p>
       {/each}
       {#if causes.length > maxCauses}<p>{t().needs.more(causes.length - maxCauses)}</p>{/if}
+      {#each keptOut.slice(0, maxCauses) as filter (filter.block)}
+        <p data-kept-out>
+          <TargetName target={filter.target} name={filter.vm_name} />:
+          <a href={href('blacklist', filter.block)}><Unbroken text={effectOf(filter.effect)} /></a>
+        </p>
+      {/each}
+      {#if keptOut.length > maxCauses}<p>{t().needs.more(keptOut.length - maxCauses)}</p>{/if}
       {#if remaining.length}<p><BlockLinks label={t().outcome.remaining} ids={remaining} /></p>{/if}
       {#if verdictInDoubt && now?.verdict?.node}
         <p>
@@ -140,8 +152,8 @@
       {/if}
     </div>
   </div>
-  <NotCutOff vms={notCutOff} kind={block?.kind} />
-  {#if listed.length}<StillBlocked vms={listed} />{/if}
+  <NotCutOff vms={notCutOff} {block} />
+  {#if listed.length}<StillBlocked vms={listed} lifted={block} />{/if}
   {#if single && !details}<Outlasted block={last} />{/if}
   {#if trouble}<p class="warn small">{explainError(trouble).title}</p>{/if}
   {#if receipts && !brief}<ReceiptList {receipts} arrived={watch.arrived} />{/if}

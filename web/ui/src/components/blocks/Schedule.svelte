@@ -5,7 +5,7 @@
   import { language, t } from '../../lib/i18n.svelte';
   import { Paged } from '../../lib/paged.svelte';
   import { watchRenewals } from '../../lib/renewals';
-  import { effectOf } from '../../lib/restriction';
+  import { effectOf, wordsFor } from '../../lib/restriction';
   import { href } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { local, withWeekday } from '../../lib/time';
@@ -79,7 +79,7 @@
           <tr><td data-label={t().due.at}><span>{withWeekday(d.at, language.lang)}<br /><span class="small muted"><Time at={d.at} relative /></span></span></td><td data-label={t().due.whatHead}><span class="badge {d.what === 'start' ? 'pending' : d.what === 'end' ? '' : 'warn'}">{whatOf(d)}</span></td>
             <td data-label={t().blocks.target} class="target"><span><TargetName target={d.only ?? d.block.target} name={d.only ? d.only_name : d.block.vm_name} /> <a class="small muted" href={href('blacklist', d.block.id)}>{d.block.id}</a></span></td>
             <td data-label={t().blocks.kind}>{effectOf(d.block)}</td>
-            <td data-label={t().blocks.until}>{renews(d.block) ? t().due.whileOpen : d.block.ends_at ? withWeekday(d.block.ends_at, language.lang) : t().block.ends['']}</td>
+            <td data-label={t().blocks.until}>{renews(d.block) ? t().due.whileOpen : d.block.ends_at ? withWeekday(d.block.ends_at, language.lang) : wordsFor(d.block).noEnd}</td>
             <td data-label={t().blocks.reason}>{t().reasons[d.block.reason] ?? visible(d.block.reason, 24)}</td><td data-label={t().blocks.actor} class="nowrap"><bdi>{who(d.block.actor)}</bdi></td>
             <td class="actions">
               {#if d.exemption}
@@ -88,7 +88,7 @@
                 <Do look="small" scope={fleet.liftScope(d.block.reason)} label={`${t().blocks.times} ${d.block.id}`} onclick={() => (editing = d.block)}>{t().blocks.times}</Do>
               {/if}
               {#if !d.only || !d.block.target.all_vms}
-                <Lift id={d.block.id} reason={d.block.reason} state={d.block.state} subject={d.only?.vm ?? d.only?.prefix ?? ''} small />
+                <Lift id={d.block.id} shape={d.block.shape} reason={d.block.reason} state={d.block.state} subject={d.only?.vm ?? d.only?.prefix ?? ''} small />
               {/if}
             </td></tr>
         {/each}

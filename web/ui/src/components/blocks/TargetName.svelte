@@ -7,7 +7,6 @@
   import { isIncoming } from '../../lib/target';
   import { labelled, short, targetOf } from '../../lib/text';
   import type { Target } from '../../lib/types';
-  import { filterEffects } from '../../texts/filters';
   import Icon from '../common/Icon.svelte';
   import Name from '../common/Name.svelte';
   /** gone: the VM no longer exists. */
@@ -19,7 +18,7 @@
 
 <span class="target">
   <Icon name={hitIcons[subject.kind]} label={t().targets[subject.kind]} />
-  {#if isIncoming(target)}<span class="muted">{filterEffects().trafficTo}</span>{/if}
+  {#if isIncoming(target)}<span class="muted">{t().filters.trafficTo}</span>{/if}
   {#if target.all_vms}{t().allVMs.name}
   {:else if subject.kind === 'vm'}<a href={href('vms', subject.id)}><Name text={labelled(name || subject.id, label)} /></a>
   {:else if subject.kind === 'account'}<a href={href('accounts', subject.id)}><AccountName id={subject.id} {label} /></a>

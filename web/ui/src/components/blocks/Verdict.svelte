@@ -89,7 +89,7 @@
           </p>
         </div>
         {#if c.source === 'all_vms'}<Later load={later.addExemption} block={{ id: c.block, effect: c.effect }} {subject} />
-        {:else}<Lift id={c.block} reason={c.reason} state={planned && !c.returns ? 'pending' : 'active'} subject={'vm' in subject ? subject.vm : ''} />{/if}
+        {:else}<Lift id={c.block} shape={c.effect.shape} reason={c.reason} state={planned && !c.returns ? 'pending' : 'active'} subject={'vm' in subject ? subject.vm : ''} />{/if}
       </div>
     {/each}
     {#if causes.length > maxLines}<p><button type="button" class="btn small" onclick={() => (maxLines = Infinity)}>{t().common.more}</button></p>

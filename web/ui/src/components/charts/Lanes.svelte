@@ -20,7 +20,7 @@
           {#each row as b (b.id)}
             {@const left = Math.min(x(b.from), width - least)}
             <a href={b.href} aria-label={b.text}>
-              <rect x={left} y={i * rowHeight + 1} width={Math.max(least, x(b.to ?? to) - left)} height={rowHeight - 3} class={lane.look}><title>{b.text}</title></rect>
+              <rect x={left} y={i * rowHeight + 1} width={Math.max(least, x(b.to ?? to) - left)} height={rowHeight - 3} class={b.look ?? lane.look}><title>{b.text}</title></rect>
             </a>
           {/each}
         {/each}

@@ -3,6 +3,7 @@
   import { dueKey, dueName } from '../../lib/due';
   import { language, t } from '../../lib/i18n.svelte';
   import { watchRenewals } from '../../lib/renewals';
+  import { wordsFor } from '../../lib/restriction';
   import { href } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { visible } from '../../lib/text';
@@ -17,7 +18,7 @@
     <header><h2>{t().due.title}</h2><a href="/blacklist/schedule" class="small">{t().common.all}</a></header>
     <ul>
       {#each due.slice(0, 5) as d (dueKey(d))}
-        {@const sentence = t().due.next[d.what === 'start' ? 'start' : 'end']}
+        {@const sentence = wordsFor(d.block)[d.what === 'start' ? 'scheduled' : 'lasts']}
         <li><a href={href('blacklist', d.block.id)}><bdi><Unbroken text={sentence(visible(dueName(d), 40), withWeekday(d.at, language.lang))} /></bdi></a></li>
       {/each}
     </ul>

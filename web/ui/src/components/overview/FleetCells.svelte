@@ -6,6 +6,7 @@
   import { cellAt, labelsOf, layOut } from '../../lib/cells';
   import { language, look, t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';
+  import { levelOf } from '../../lib/map';
   import { href, router } from '../../lib/router.svelte';
   import { num, visible, vmTitle } from '../../lib/text';
   import type { Traffic, VMOverview } from '../../lib/types';
@@ -23,6 +24,11 @@
   const sorted = $derived([...vms].sort((a, b) => (a[group] ?? '').localeCompare(b[group] ?? '') || (a.name || a.id).localeCompare(b.name || b.id)));
   const plan = $derived(layOut(sorted.map((v) => v[group] ?? ''), width - labelWidth, height));
 
+  function restrictionText(v: VMOverview): string {
+    if (!v.level) return '';
+    if (v.unconfirmed) return `· ${t().restriction.notYet}`;
+    return `· ${v.only_protects ? t().protection.active : t().restriction[v.level]}`;
+  }
   function paint(v: VMOverview): string {
     if (colour === 'incident') return alarm.byVM.has(v.id) ? 'bad' : 'calm';
     if (colour === 'traffic') {
@@ -30,7 +36,8 @@
       return bits >= 1e8 ? 'warn' : bits >= 1e6 ? 'accent' : 'calm';
     }
     if (v.unconfirmed || alarm.byVM.has(v.id)) return 'bad';
-    return v.level === 'full' ? 'blocked' : v.level === 'partial' ? 'accent' : v.state === 'lost' ? 'warn' : v.state === 'running' || v.state === 'migrating' ? 'calm' : 'line';
+    if (levelOf(v)) return v.level === 'full' ? 'blocked' : 'accent';
+    return v.state === 'lost' ? 'warn' : v.state === 'running' || v.state === 'migrating' ? 'calm' : 'line';
   }
   $effect(() => {
     const ctx = canvas?.getContext('2d');
@@ -82,7 +89,7 @@
     <ul class="row small muted legend" aria-label={t().map.legend}>
       {#each Object.entries(t().cells.legend[colour]) as [name, text] (name)}<li><span class="key {name}"></span>{text}</li>{/each}
     </ul>
-    <p class="small muted" data-under>{#if under}<strong><bdi>{visible(vmTitle(under), 60)}</bdi></strong> {[under.owner, under.node].filter(Boolean).map((x) => visible(x ?? '', 40)).join(' · ')} {under.level ? `· ${t().restriction[under.unconfirmed ? 'notYet' : under.level]}` : ''}{:else}<a href="/vms">{t().cells.all(num(sorted.length, language.lang))}</a>{/if}</p>
+    <p class="small muted" data-under>{#if under}<strong><bdi>{visible(vmTitle(under), 60)}</bdi></strong> {[under.owner, under.node].filter(Boolean).map((x) => visible(x ?? '', 40)).join(' · ')} {restrictionText(under)}{:else}<a href="/vms">{t().cells.all(num(sorted.length, language.lang))}</a>{/if}</p>
   </div>
 </section>
 

@@ -47,7 +47,7 @@
     const w = [...(alarm.byVM.get(v.id) ?? []).map((i) => kindName(i.kind)), t().vmStates[v.state as VMState]];
     const effects = v.level === 'partial' && v.restriction ? stopped(v.restriction).slice(0, 3) : [];
     if (v.unconfirmed) w.push(t().restriction.notYet);
-    else if (v.level) w.push([t().restriction[v.level], ...effects].join(': '));
+    else if (v.level) w.push([v.only_protects ? t().protection.active : t().restriction[v.level], ...effects].join(': '));
     if (v.planned) w.push(t().vms.pendingBlock);
     if (v.destination) w.push('→ ' + visible(v.destination, 30));
     return `${visible(vmTitle(v), nameLength)}: ${w.join(', ')}`;
@@ -57,7 +57,7 @@
 {#snippet vm(v: MapVM, ghost: boolean)}
   {@const incidents = alarm.byVM.get(v.id)}
   <a class="vm {lookOf(v)}" class:ghost href={href('vms', v.id)} title={words(v, 60)} aria-label={words(v, shownLength)} data-vm={v.id} data-severity={incidents && severityOf(incidents)}>
-    {#if incidents}<Icon name="siren" />{:else if v.unconfirmed}<Icon name="warn" />{:else}<span class="dot"></span>{/if}<Name text={vmTitle(v)} max={shownLength} />{#if v.state === 'migrating'}<Icon name="move" />{/if}
+    {#if incidents}<Icon name="siren" />{:else if v.unconfirmed}<Icon name="warn" />{:else if v.only_protects}<Icon name="shield" />{:else}<span class="dot"></span>{/if}<Name text={vmTitle(v)} max={shownLength} />{#if v.state === 'migrating'}<Icon name="move" />{/if}
   </a>
 {/snippet}
 

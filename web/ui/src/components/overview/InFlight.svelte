@@ -1,6 +1,7 @@
 <script lang="ts">
   // Changes of blocks that some kernels do not have yet. The list is updated once a second, so that people can read it.
   import { t } from '../../lib/i18n.svelte';
+  import { markOf, wordsFor } from '../../lib/restriction';
   import { href } from '../../lib/router.svelte';
   import { Gradual } from '../../lib/gradual.svelte';
   import { fleet } from '../../lib/state.svelte';
@@ -15,7 +16,7 @@
     {#each flights.rows as f (f.block.id)}
       {@const missing = fleet.missing(f.block)}
       <div class="flight">
-        <span class="badge {f.block.state === 'active' ? 'blocked' : 'ok'}">{f.block.state === 'active' ? t().flight.block : t().flight.lift}</span>
+        <span class="badge {f.block.state === 'active' ? markOf(f.block).look : 'ok'}">{wordsFor(f.block)[f.block.state === 'active' ? 'name' : 'lifting']}</span>
         <TargetName target={f.block.target} name={f.block.vm_name} label={f.block.target_label} />
         <a class="muted small" href={href('blacklist', f.block.id)}>{f.block.id}</a>
         <span class="grow"></span>

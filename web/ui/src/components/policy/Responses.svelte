@@ -22,7 +22,7 @@
   const page = 50;
   let maxRows = $state(page);
   let stop = $state.raw<PolicyResponse | null>(null);
-  const looks = { proposed: 'warn', acting: 'blocked', over: 'ok', stopped: '', refused: 'warn', outdated: '' } as const;
+  const looks = { proposed: 'warn', acting: 'accent', over: 'ok', stopped: '', refused: 'warn', outdated: '' } as const;
 </script>
 
 <section class="panel" data-answers={all.length}>

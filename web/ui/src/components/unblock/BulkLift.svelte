@@ -3,7 +3,7 @@
   import { newKey } from '../../lib/api';
   import { bulk } from '../../lib/bulk';
   import { t } from '../../lib/i18n.svelte';
-  import { effectOf } from '../../lib/restriction';
+  import { effectOf, wordsAmong } from '../../lib/restriction';
   import { refusal } from '../../lib/said';
   import { fleet } from '../../lib/state.svelte';
   import type { Block, BulkResult } from '../../lib/types';
@@ -34,6 +34,7 @@
   const onAllVMs = $derived(sent.filter((b) => b.target.all_vms));
   const failed = $derived((results ?? []).filter((r) => r.problem));
   const lifted = $derived((results ?? []).flatMap((r) => r.block ?? []));
+  const wordFor = (some: Block[]) => `${wordsAmong(some).lift} ${some.length}`;
 
   let returning = $state(0);
 
@@ -61,10 +62,10 @@
   }
 </script>
 
-<Do look="main" scope={fleet.blockScope} onclick={ask}><Icon name="unlock" />{t().blocks.liftChosen(blocks.length)}</Do>
+<Do look="main" scope={fleet.blockScope} onclick={ask}><Icon name="unlock" />{wordFor(blocks)}</Do>
 
 {#if open}
-  <Dialog title={t().blocks.bulkTitle(sent.length)} onclose={() => { open = false; if (results) ondone(); }}>
+  <Dialog title={sent.every((b) => b.protects) ? wordFor(sent) : t().blocks.bulkTitle(sent.length)} onclose={() => { open = false; if (results) ondone(); }}>
     <div class="stack">
       {#if results}
         {#if lifted.length}<Outcome blocks={lifted} />{/if}
@@ -86,7 +87,7 @@
       <button type="button" class="btn" onclick={() => { open = false; if (results) ondone(); }}>{t().common.close}</button>
       {#if !results}
         <Do look="main" scope={fleet.blockScope} {busy} why={missingConfirmation(sent, typed)} onclick={lift}>
-          {t().blocks.liftChosen(sent.length)}
+          {wordFor(sent)}
         </Do>
       {/if}
     {/snippet}

@@ -1,14 +1,15 @@
 <script lang="ts">
   // The button that opens the dialog for lifting a block.
-  import { t } from '../../lib/i18n.svelte';
+  import { wordsFor } from '../../lib/restriction';
   import { fleet } from '../../lib/state.svelte';
+  import type { Shape } from '../../lib/types';
   import { ui } from '../../lib/ui.svelte';
   import Do from '../forms/Do.svelte';
   import Icon from '../common/Icon.svelte';
-  let { id, reason, state: at = 'active', small = false, subject = '' }:
-    { id: string; reason: string; state?: string; small?: boolean; subject?: string } = $props();
+  let { id, shape, reason, state: at = 'active', small = false, subject = '' }:
+    { id: string; shape: Shape; reason: string; state?: string; small?: boolean; subject?: string } = $props();
   const scope = $derived(fleet.liftScope(reason));
-  const word = $derived(at === 'pending' ? t().blocks.cancel : t().blocks.lift);
+  const word = $derived(wordsFor({ shape })[at === 'pending' ? 'cancel' : 'lift']);
 </script>
 
-<Do look={small ? 'small' : ''} {scope} label={`${word} ${id}`} onclick={() => (ui.lift = { id, reason, state: at, subject })}><Icon name="unlock" />{word}</Do>
+<Do look={small ? 'small' : ''} {scope} label={`${word} ${id}`} onclick={() => (ui.lift = { id, shape, reason, state: at, subject })}><Icon name="unlock" />{word}</Do>

@@ -5,10 +5,10 @@
   import { get, newKey, path, pause, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import type { Written } from '../../lib/outcome';
-  import { reasonOf } from '../../lib/restriction';
+  import { reasonOf, wordsFor } from '../../lib/restriction';
   import { refusal } from '../../lib/said';
   import { fleet } from '../../lib/state.svelte';
-  import type { Block, Preview, UnblockRequest } from '../../lib/types';
+  import type { Block, Preview, Shape, UnblockRequest } from '../../lib/types';
   import type { Toast } from '../../lib/ui.svelte';
   import { missingConfirmation, partOf, UnblockForm, wideKind } from '../../lib/unblockForm.svelte';
   import { offerBlock } from '../../lib/undo';
@@ -27,8 +27,8 @@
   import UnblockPreview from './UnblockPreview.svelte';
   import Undo from '../forms/Undo.svelte';
   /** subject is the VM or address that the user was looking at. The block may be on more. */
-  let { id, reason, state: at, subject, onclose }:
-    { id: string; reason: string; state: string; subject: string; onclose: () => void } = $props();
+  let { id, shape, reason, state: at, subject, onclose }:
+    { id: string; shape: Shape; reason: string; state: string; subject: string; onclose: () => void } = $props();
   const debounceMs = 150;
   const form = new UnblockForm();
   let block = $state.raw<Block | null>(null);
@@ -44,7 +44,8 @@
   const attempt = $derived({ body: { ...form.request, ...(note ? { note } : {}) }, key: newKey() });
   const problem = $derived(block ? form.problem || missingConfirmation([block], typed) : t().common.loading);
   const plain = $derived(form.when === 'now' && !form.partial);
-  const word = $derived(at === 'pending' && plain ? t().blocks.cancel : t().blocks.lift);
+  const words = $derived(wordsFor({ shape }));
+  const word = $derived(at === 'pending' && plain ? words.cancel : words.lift);
   const would = $derived(preview?.would.block);
   const reblock = $derived((done?.blocks[0] ?? would)?.reblock);
 
@@ -107,7 +108,7 @@
   }
 </script>
 
-<Dialog title={t().blocks.liftTitle} {onclose}>
+<Dialog title={words.liftTitle} {onclose}>
   <div class="stack">
     {#if block}
       <p data-lift-target><strong><TargetName target={block.target} name={block.vm_name} label={block.target_label} gone={block.target_gone} /></strong></p>
@@ -119,7 +120,7 @@
       <UnblockChoices {block} {form} />
       <NoteField bind:value={note} />
       <h3>{t().unblock.preview}</h3>
-      {#if plain}<p>{block.since ? t().blocks.liftAsk(reasonOf(reason)) : t().blocks.cancelAsk}</p>{/if}
+      {#if plain}<p>{block.since ? words.liftAsk(reasonOf(reason)) : words.cancelAsk}</p>{/if}
       {#if would}
         <UnblockPreview block={would} impact={wideKind(block.target) && !form.partial ? preview?.impact : undefined} {onclose} />
       {/if}
@@ -132,7 +133,7 @@
         <Icon name="warn" />
         <div class="grow stack">
           <p>
-            {t().unblock.reblock[reblock.by](who(reblock.actor))}
+            {(reblock.by === 'sync' ? t().unblock.reblock : words.returns)(who(reblock.actor))}
             {#if canGrant && reblock.max_grace}{t().unblock.maxGrace(reblock.max_grace)}{/if}
           </p>
           {#if canGrant}<p><button type="button" class="btn small" onclick={() => (form.when = 'grace')}>{t().unblock.grant}</button></p>{/if}

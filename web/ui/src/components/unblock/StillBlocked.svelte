@@ -1,7 +1,7 @@
 <script lang="ts">
   // Names the VMs that stay blocked after a block is lifted: by other blocks, or by a node that may not have removed it yet.
   import { language, t } from '../../lib/i18n.svelte';
-  import { reasonOf } from '../../lib/restriction';
+  import { reasonOf, wordsFor, type Shaped } from '../../lib/restriction';
   import { href } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { whyOf } from '../../lib/said';
@@ -9,7 +9,7 @@
   import type { StillBlocked } from '../../lib/types';
   import Icon from '../common/Icon.svelte';
   import Name from '../common/Name.svelte';
-  let { vms, onclose }: { vms: StillBlocked[]; onclose?: (() => void) | undefined } = $props();
+  let { vms, lifted, onclose }: { vms: StillBlocked[]; lifted?: Shaped; onclose?: (() => void) | undefined } = $props();
   const few = 5;
   const texts = $derived(t().stillBlocked);
 </script>
@@ -24,7 +24,7 @@
           {texts.by}
           {#each (v.by ?? []).slice(0, 6) as b, i (b.block)}{i ? ', ' : ''}<a href={href('blacklist', b.block)} onclick={onclose}>{reasonOf(b.reason)}</a>{/each}{#if v.other_reasons}{v.by?.length ? ', ' : ''}{texts.others}{/if}.
         {/if}
-        {#if v.why}{texts.node(visible(fleet.nodeName(v.node), 60), visible(whyOf(v), 300))}{/if}
+        {#if v.why}{wordsFor(lifted).mayStay}: {t().runsOn(visible(fleet.nodeName(v.node), 60), visible(whyOf(v), 300))}{/if}
       </p>
     {/each}
     {#if vms.length > few}<p>{t().impact.more(num(vms.length - few, language.lang))}</p>{/if}

@@ -1,6 +1,7 @@
 <script lang="ts">
   // Asks how much of a block's target to unblock, and when.
   import { t } from '../../lib/i18n.svelte';
+  import { wordsFor } from '../../lib/restriction';
   import { fleet } from '../../lib/state.svelte';
   import type { Block } from '../../lib/types';
   import { wideKind, type UnblockForm } from '../../lib/unblockForm.svelte';
@@ -47,7 +48,7 @@
   </div>
 </fieldset>
 {#if form.when === 'at'}
-  <TimeField id="u-at" label={texts.at} time={form.at} />
+  <TimeField id="u-at" label={wordsFor(block).liftAt} time={form.at} />
 {:else if form.when === 'grace'}
   <TimeField id="u-until" label={texts.until} time={form.until} />
 {/if}

@@ -1,6 +1,7 @@
 <script lang="ts">
   // Says what an unblock would do, and what would stay blocked. The block is the answer to its dry run.
   import { language, t } from '../../lib/i18n.svelte';
+  import { wordsFor } from '../../lib/restriction';
   import { nameOf, num, visible } from '../../lib/text';
   import { withWeekday } from '../../lib/time';
   import type { Block, Impact } from '../../lib/types';
@@ -14,9 +15,9 @@
 
   const summary = $derived.by(() => {
     const { action, at, until, only = [] } = block.unblock ?? {};
-    if (action === 'scheduled') return texts.scheduled(time(at));
-    if (action === 'paused') return texts.paused(time(until));
-    if (action !== 'excepted') return until ? texts.outlived(time(until)) : '';
+    if (action === 'scheduled') return wordsFor(block).willEnd(time(at));
+    if (action === 'paused') return wordsFor(block).willPause(time(until));
+    if (action !== 'excepted') return until ? wordsFor(block).outlived(time(until)) : '';
     const freed = (block.exceptions ?? []).filter((e) => only.some((x) => x.vm === e.target.vm && x.prefix === e.target.prefix));
     const sentences = [texts.excepted(freed.map((e) => visible(nameOf(e), 60)).join(', '))];
     if (until) sentences.push(texts.exceptedUntil(time(until)));
@@ -39,9 +40,9 @@
 {#if summary}<p data-unblock={block.unblock?.action}><bdi>{summary}</bdi></p>{/if}
 {#if affected}<p data-affected>{texts.covers} <strong><bdi>{affected}</bdi></strong></p>{/if}
 {#if block.still_blocked?.length}
-  <StillBlocked vms={block.still_blocked} {onclose} />
-{:else if block.restriction && block.restriction.level !== 'none'}
+  <StillBlocked vms={block.still_blocked} lifted={block} {onclose} />
+{:else if block.restriction && block.restriction.level !== 'none' && !block.restriction.only_protects}
   <p class="notice warn" data-stays><Icon name="part" /><span>{t().restriction.stays} <Restriction of={block.restriction} /></span></p>
-{:else if online && (block.target.vm || block.target.account)}
+{:else if online && !block.protects && (block.target.vm || block.target.account)}
   <p class="notice" data-freed><Icon name="unlock" /><span>{t().blocks.freed}</span></p>
 {/if}

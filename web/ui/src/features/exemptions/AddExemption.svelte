@@ -34,7 +34,7 @@
   /** The blocks that cut the subject off despite the exemption; null until the preview has been read. */
   let obstacles = $state.raw<string[] | null>(null);
   const refusal = $derived.by(() => {
-    if (block?.effect.from && form.subject?.prefix) return filterTexts().needCustomer; // no address can be exempt from such a block
+    if (block?.effect.protects && form.subject?.prefix) return filterTexts().needCustomer; // no address can be exempt from a filter
     if (!letsIn) return '';
     if (!obstacles) return t().common.loading;
     return obstacles.length ? texts.staysOut(obstacles.join(', ')) : '';

@@ -9,7 +9,7 @@
   import { t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';
   import { readBlock } from '../../lib/outcome';
-  import { summaryOf } from '../../lib/restriction';
+  import { summaryOf, wordingOf } from '../../lib/restriction';
   import { refusal } from '../../lib/said';
   import { fleet, readAllPages } from '../../lib/state.svelte';
   import type { Block, Exemption, ExemptionRequest, ExemptionResult, Preview } from '../../lib/types';
@@ -36,10 +36,10 @@
     return { ...would, body, cutting, replaced: existing.find((e) => e.id === would.exemption?.id) };
   }
 
-  /** Returns the blocks that would still drop the subject's traffic. Those that close some ports or limit a rate let it in. */
+  /** Returns the blocks that would still drop the subject's traffic. Closed ports, limits and filters let some of it in. */
   async function cuttingOff({ restriction, remaining }: ExemptionResult, signal: AbortSignal): Promise<Block[]> {
     const blocks = remaining ?? (await Promise.all((restriction?.by ?? []).map((by) => readBlock(by.block, signal))));
-    return blocks.filter((b) => ['drop', 'reject', 'redirect'].includes(b.kind));
+    return blocks.filter((b) => wordingOf(b) === 'cutOff');
   }
   const live = new Live(read, { of: () => request, since: () => fleet.rev.blocks });
   $effect(() => {
@@ -68,14 +68,14 @@
           {#each live.value.cutting.slice(0, maxObstacles) as b (b.id)}
             <p class="row">
               <span class="grow">{b.id} <TargetName target={b.target} name={b.vm_name} />: {summaryOf(b)}</span>
-              <Lift id={b.id} reason={b.reason} subject={request.subject.prefix ?? ''} small />
+              <Lift id={b.id} shape={b.shape} reason={b.reason} subject={request.subject.prefix ?? ''} small />
             </p>
           {/each}
         </div>
       </div>
     {:else if live.value.exemption.remaining}
       <p class="notice warn"><BlockLinks label={t().outcome.remaining} ids={live.value.exemption.remaining.map((b) => b.id)} /></p>
-    {:else if restriction && restriction.level !== 'none'}
+    {:else if restriction && restriction.level !== 'none' && !restriction.only_protects}
       <p class="notice warn" data-stays><span>{t().restriction.stays} <Restriction of={restriction} /></span></p>
     {/if}
     {#if live.value.replaced}<p class="notice warn">{texts.replaces(endText(live.value.replaced))}</p>{/if}

@@ -67,7 +67,7 @@ const en = {
   },
   allVMs: {
     frees: (n: number, what: string) => `This ends “${what}” for ${n} ${n === 1 ? 'VM' : 'VMs'}.`,
-    instead: 'To free one customer, add an exemption instead.',
+    instead: 'For one customer, add an exemption instead.',
     type: (ids: string) => `Type ${ids} to confirm`,
   },
 };
@@ -136,8 +136,8 @@ const ru: typeof en = {
     liftAsk: (n, prefix) => `Будет снято банов в ${prefix}: ${n}. Чтобы не было новых банов, разрешите адрес.`,
   },
   allVMs: {
-    frees: (n, what) => `Ограничение «${what}» будет снято. Освободится машин: ${n}.`,
-    instead: 'Чтобы освободить одного клиента, добавьте исключение.',
+    frees: (n, what) => `Правило «${what}» будет снято. Это затронет машин: ${n}.`,
+    instead: 'Для одного клиента лучше добавить исключение.',
     type: (ids) => `Для подтверждения введите ${ids}`,
   },
 };

@@ -52,12 +52,12 @@
             {#if row.starts_at}{t().block.start}: <Time at={row.starts_at} />{/if}
             {#if row.ends_at}{t().blocks.until}: <Time at={row.ends_at} />{/if}
           </p>
-          {#if row.not_in_force}<p class="small warn"><bdi>{t().allVMs.notInForce(visible(row.not_in_force, 200))}</bdi></p>{/if}
+          {#if row.not_in_force}<p class="small warn"><bdi>{texts.notInForce} {visible(row.not_in_force, 200)}</bdi></p>{/if}
         </div>
         {#if row.target.all_vms}
           {#if row.applies}<AddExemption block={{ id: row.block, effect: row.effect }} {subject} look="small" />{/if}
         {:else if account || row.target.to_vm}
-          <Lift id={row.block} reason={row.reason} state={row.starts_at ? 'pending' : 'active'} small />
+          <Lift id={row.block} shape={row.effect.shape} reason={row.reason} state={row.starts_at ? 'pending' : 'active'} small />
         {/if}
       </div>
     {:else}

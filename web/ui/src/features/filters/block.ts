@@ -1,6 +1,7 @@
-import { send } from '../../lib/api';
+import { get, path, send } from '../../lib/api';
+import { coveringBlock } from '../../lib/bulk';
 import { warningOf } from '../../lib/said';
-import { fleet, readAllPages } from '../../lib/state.svelte';
+import { fleet } from '../../lib/state.svelte';
 import type { Block, Target } from '../../lib/types';
 import { ui } from '../../lib/ui.svelte';
 import { offerUnblock } from '../../lib/undo';
@@ -24,8 +25,8 @@ export async function addFilter(request: object, key: string): Promise<void> {
 
 /** Keeps the addresses of a list away from a target, unless a filter does that already. */
 export async function keepListOut(target: Target, list: string, newOnly: boolean, key: string): Promise<void> {
-  const active = await readAllPages<Block>('/v1/blocks', { ...target, kind: 'drop' });
-  const existing = active.find((b) => b.from?.list === list && !!b.new_only === newOnly && !b.ends_at && !b.confirm_by);
-  if (existing) ui.showOutcome({ blocks: [existing] });
-  else await addFilter({ target, from: { list }, new_only: newOnly, reason: 'attack' }, key);
+  const request = { target, from: { list }, new_only: newOnly, reason: 'attack' };
+  const existing = await coveringBlock(request);
+  if (existing) ui.showOutcome({ blocks: [await get<Block>(path('blocks', existing))] });
+  else await addFilter(request, key);
 }

@@ -49,7 +49,7 @@
   {#if !l}{#if !error}<Loading />{/if}
   {:else}
     <div class="title">
-      <h1><Icon name="list" /><Name text={l.name} /> {#if l.blocked}<span class="badge blocked"><Icon name="ban" />{texts.isBlocked}</span>{:else if l.blocks.length}<span class="badge pending">{t().states.pending}</span>{/if}</h1>
+      <h1><Icon name="list" /><Name text={l.name} /> {#if l.only_protects}<span class="badge protects"><Icon name="shield" />{texts.inFilter}</span>{:else if l.blocked}<span class="badge blocked"><Icon name="ban" />{texts.isBlocked}</span>{:else if l.blocks.length}<span class="badge pending">{t().states.pending}</span>{/if}</h1>
       <Do onclick={() => (act = 'patch')}><Icon name="edit" />{texts.patch}</Do>
       <Do onclick={() => (act = 'import')}><Icon name="upload" />{texts.replaceGo}</Do>
       <Do scope="admin" onclick={() => (act = 'source')}><Icon name="globe" />{texts.source}</Do>

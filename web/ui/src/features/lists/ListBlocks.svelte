@@ -4,10 +4,10 @@
   import TargetName from '../../components/blocks/TargetName.svelte';
   import { get, path } from '../../lib/api';
   import { Live } from '../../lib/live.svelte';
+  import { directionOf, effectOf } from '../../lib/restriction';
   import { href } from '../../lib/router.svelte';
   import { t } from '../../lib/i18n.svelte';
   import { fleet } from '../../lib/state.svelte';
-  import { filterText } from '../../lib/text';
   import type { Block } from '../../lib/types';
   let { ids }: { ids: string[] } = $props();
   const mostDescribed = 10;
@@ -20,9 +20,9 @@
   {@const b = blocks.value?.find((block) => block.id === id)}
   <div data-list-block>
     <a href={href('blacklist', id)}>{id}</a>
-    {#if b && filterText(b)}
-      <TargetName target={b.target} name={b.vm_name} label={b.target_label} />: {filterText(b)}
+    {#if b?.protects}
+      <TargetName target={b.target} name={b.vm_name} label={b.target_label} />: {effectOf(b)}
       <BlockState block={b} />
-    {:else if b}{b.new_only ? t().blocks.newOnly : t().directionsOfAddress[b.direction]} <BlockState block={b} />{/if}
+    {:else if b}{directionOf(b, t().directionsOfAddress)} <BlockState block={b} />{/if}
   </div>
 {/each}

@@ -46,7 +46,7 @@
             <tr>
               <td data-label={texts.name}><span><a href={href('lists', l.name)}><strong><Name text={l.name} /></strong></a>{#if l.note}<br /><span class="small muted"><Name text={oneLine(l.note)} max={80} /></span>{/if}</span></td>
               <td data-label={texts.size} class="right num">{num(l.size, language.lang)}</td>
-              <td data-label={texts.usedBy}>{#if l.blocked}<span class="badge blocked"><Icon name="ban" />{l.blocks.length}</span>{:else if l.blocks.length}<span class="badge pending">{t().states.pending}</span>{:else}<span class="muted">–</span>{/if}</td>
+              <td data-label={texts.usedBy}>{#if l.only_protects}<span class="badge protects"><Icon name="shield" />{texts.inFilter}</span>{:else if l.blocked}<span class="badge blocked"><Icon name="ban" />{l.blocks.length}</span>{:else if l.blocks.length}<span class="badge pending">{t().states.pending}</span>{:else}<span class="muted">–</span>{/if}</td>
               <td data-label={texts.origin}><span><Name text={l.source?.url ?? l.origin} max={50} />{#if l.source?.last_error}<br /><span class="small bad"><Name text={l.source.last_error} max={120} /></span>{/if}</span></td>
               <td data-label={texts.loaded}><Time at={l.loaded_at} relative /></td>
               <td data-label={texts.changedBy}><Name text={who(l.actor)} max={24} /></td>

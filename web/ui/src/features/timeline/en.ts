@@ -1,30 +1,34 @@
-import type { Kind } from '../../lib/types';
+import type { Shape } from '../../lib/types';
 import { SUBJECT as S } from './subject';
+
+type Text = (why: string) => string;
+const blocked: Text = (why) => `${S} was blocked ${why}.`;
+const slowed: Text = (why) => `${S} was slowed down ${why}.`;
+const closed: Text = (why) => `Ports of ${S} were closed ${why}.`;
+const filtered: Text = (why) => `A filter was set ${why} to keep some senders away from ${S}.`;
+const changes = (noun: string): Record<string, Text> => ({
+  block_agreed: (why) => `A ${noun} ${S} was scheduled ${why}.`, block_changed: (why) => `The ${noun} ${S} ${why} was changed.`,
+  block_lifted: (why) => `The ${noun} ${S} ${why} was lifted.`, block_ended: (why) => `The ${noun} ${S} ${why} expired.`,
+});
+const block = changes('block of');
 
 export const en = {
   nav: 'Activity', short: 'Activity', title: 'Activity', search: 'VM, account, address or person', range: 'Time', own: 'Custom', from: 'From', until: 'Until', timeHint: 'For example yesterday 22:00; empty for now',
   ranges: { '1h': '1 hour', '12h': '12 hours', '1d': '1 day', '7d': '7 days' } as Record<string, string>,
   incomplete: 'This node’s audit log lacks some records of this period, so activity may be missing.',
   empty: 'No activity in this period', by: (who: string) => `by ${who}`, list: (name: string) => `list ${name}`,
-  blocked: {
-    drop: (why) => `${S} was blocked ${why}.`, reject: (why) => `${S} was blocked ${why}.`, limit: (why) => `${S} was slowed down ${why}.`,
-    ports: (why) => `Ports of ${S} were closed ${why}.`, redirect: (why) => `${S} got the suspension page ${why}.`,
-    gate: (why) => `New connections to ${S} were limited ${why}.`,
-  } as Record<Kind, (why: string) => string>,
-  block: {
-    block_agreed: (why) => `A block of ${S} was scheduled ${why}.`, block_changed: (why) => `The block of ${S} ${why} was changed.`,
-    block_lifted: (why) => `The block of ${S} ${why} was lifted.`, block_ended: (why) => `The block of ${S} ${why} expired.`,
-  } as Record<string, (why: string) => string>,
-  peersSet: (why: string) => `Some senders were kept away from ${S} ${why}.`,
-  peers: {
-    block_agreed: (why) => `A block of senders to ${S} was scheduled ${why}.`, block_changed: () => `A block of senders to ${S} was changed.`,
-    block_lifted: () => `A block of senders to ${S} was lifted.`, block_ended: () => `A block of senders to ${S} ended.`,
-  } as Record<string, (why: string) => string>,
+  set: {
+    drop: blocked, reject: blocked, new_only: blocked, redirect: (why) => `${S} got the suspension page ${why}.`,
+    limit: slowed, public_limit: slowed, ports: closed, public_ports: closed,
+    gate: (why) => `A gate was set ${why} to protect ${S}.`, keep_out: filtered, keep_out_new: filtered, keep_out_ports: filtered,
+    allow_only: (why) => `A filter was set ${why} to open ports of ${S} only to some senders.`,
+  } satisfies Record<Shape, Text> as Record<Shape, Text>,
+  changed: { cutOff: block, restriction: block, gate: changes('gate for'), filter: changes('filter for') },
   everyVM: 'every VM', because: (incident: string) => `because of “${incident}”`, byPolicy: (name: string) => `by the policy “${name}”`,
   began: (kind: string) => `The incident “${kind}” began on ${S}.`, over: (kind: string) => `The incident “${kind}” on ${S} is over.`,
   policy: (name: string, state: string, step: number) => ({
-    proposed: `The policy “${name}” proposed to block ${S}.`, stopped: `The policy “${name}” was stopped for ${S}.`,
-    refused: `The policy “${name}” could not block ${S}.`,
+    proposed: `The policy “${name}” proposed to act on ${S}.`, stopped: `The policy “${name}” was stopped for ${S}.`,
+    refused: `The policy “${name}” could not act on ${S}.`,
   })[state] ?? (step > 1 ? `The policy “${name}” took a further measure for ${S}.` : `The policy “${name}” began to act on ${S}.`),
   exempt: (what: string) => `${S} was exempted from “${what}”.`, exemptOver: (what: string) => `${S} is no longer exempt from “${what}”.`,
   quota: (size: string) => `The traffic quota of ${S} was set to ${size}.`, quotaOver: `The traffic quota of ${S} was removed.`,

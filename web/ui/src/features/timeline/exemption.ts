@@ -50,7 +50,7 @@ function causeOf({ source, from }: Exemption, x: typeof en): string {
   if (from.incident) return x.incident(kindName(from.incident)) + (from.rate || from.remote ? x.withinLimits : '');
   if (from.ports) {
     const direction = from.direction === 'in' || from.direction === 'out' ? from.direction : 'both';
-    return x.rule(effectOf({ kind: 'ports', direction, ports: from.ports }));
+    return x.rule(effectOf({ shape: 'ports', direction, ports: from.ports }));
   }
   if (from.on?.all_vms) return x.limits;
   return from.on?.list ? x.list(visible(from.on.list, 40)) : x.blocks(reasonOf(from.reason ?? ''));

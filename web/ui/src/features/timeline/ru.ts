@@ -1,30 +1,33 @@
 import type { en } from './en';
 import { SUBJECT as S } from './subject';
 
+const blocked = (why: string) => `Трафик ${S} заблокирован ${why}.`;
+const slowed = (why: string) => `Скорость ${S} ограничена ${why}.`;
+const closed = (why: string) => `Порты ${S} закрыты ${why}.`;
+const filtered = (why: string) => `Для ${S} ${why} включён фильтр отправителей.`;
+const changes = (noun: string, a: string, expired: string): typeof en.changed.gate => ({
+  block_agreed: (why) => `${noun} ${S} ${why} запланирован${a}.`, block_changed: (why) => `${noun} ${S} ${why} ${a ? 'изменена' : 'изменён'}.`,
+  block_lifted: (why) => `${noun} ${S} ${why} снят${a}.`, block_ended: (why) => `${noun} ${S} ${why} ${expired}.`,
+});
+const block = changes('Блокировка', 'а', 'истекла');
+
 const ru: typeof en = {
   nav: 'События', short: 'События', title: 'События', search: 'Машина, клиент, адрес или человек', range: 'Время', own: 'Другое', from: 'С', until: 'До', timeHint: 'Например: вчера 22:00; пусто: сейчас',
   ranges: { '1h': '1 час', '12h': '12 часов', '1d': 'Сутки', '7d': '7 дней' },
   incomplete: 'В аудите этого узла нет части записей за этот период, поэтому видны могут быть не все события.',
   empty: 'За этот период событий нет', by: (who) => who, list: (name) => `списка ${name}`,
-  blocked: {
-    drop: (why) => `Трафик ${S} заблокирован ${why}.`, reject: (why) => `Трафик ${S} заблокирован ${why}.`, limit: (why) => `Скорость ${S} ограничена ${why}.`,
-    ports: (why) => `Порты ${S} закрыты ${why}.`, redirect: (why) => `Для ${S} включена заглушка ${why}.`,
-    gate: (why) => `Новые соединения для ${S} ограничены ${why}.`,
+  set: {
+    drop: blocked, reject: blocked, new_only: blocked, redirect: (why) => `Для ${S} включена заглушка ${why}.`,
+    limit: slowed, public_limit: slowed, ports: closed, public_ports: closed,
+    gate: (why) => `Для ${S} включена защита ${why}.`, keep_out: filtered, keep_out_new: filtered, keep_out_ports: filtered,
+    allow_only: (why) => `Для ${S} ${why} включён фильтр: порты открыты только некоторым отправителям.`,
   },
-  block: {
-    block_agreed: (why) => `Запланирована блокировка ${S} ${why}.`, block_changed: (why) => `Блокировка ${S} ${why} изменена.`,
-    block_lifted: (why) => `Блокировка ${S} ${why} снята.`, block_ended: (why) => `Блокировка ${S} ${why} истекла.`,
-  },
-  peersSet: (why) => `Для ${S} заблокированы некоторые отправители ${why}.`,
-  peers: {
-    block_agreed: (why) => `Для ${S} запланирована блокировка отправителей ${why}.`, block_changed: () => `Блокировка отправителей для ${S} изменена.`,
-    block_lifted: () => `Блокировка отправителей для ${S} снята.`, block_ended: () => `Блокировка отправителей для ${S} закончилась.`,
-  },
+  changed: { cutOff: block, restriction: block, gate: changes('Защита', 'а', 'истекла'), filter: changes('Фильтр для', '', 'истёк') },
   everyVM: 'всех машин', because: (incident) => `из-за инцидента «${incident}»`, byPolicy: (name) => `политика «${name}»`,
   began: (kind) => `У ${S} начался инцидент «${kind}».`, over: (kind) => `У ${S} закончился инцидент «${kind}».`,
   policy: (name, state, step) => ({
-    proposed: `Политика «${name}» предложила заблокировать ${S}.`, stopped: `Политика «${name}» остановлена для ${S}.`,
-    refused: `Политика «${name}» не смогла заблокировать ${S}.`,
+    proposed: `Политика «${name}» предложила меры для ${S}.`, stopped: `Политика «${name}» остановлена для ${S}.`,
+    refused: `Политика «${name}» не смогла принять меры для ${S}.`,
   })[state] ?? (step > 1 ? `Политика «${name}» приняла следующую меру для ${S}.` : `Политика «${name}» сработала для ${S}.`),
   exempt: (what) => `Для ${S} сделано исключение из правила «${what}».`, exemptOver: (what) => `Для ${S} закончилось исключение из правила «${what}».`,
   quota: (size) => `Для ${S} задана квота трафика ${size}.`, quotaOver: `Квота трафика ${S} убрана.`,

@@ -4,12 +4,11 @@ import { serviceHref } from '../../lib/services';
 import { language, own, t } from '../../lib/i18n.svelte';
 import { kindName } from '../../lib/incidents';
 import type { IconName } from '../../lib/icons';
-import { effectOf, isAutomatic, reasonOf } from '../../lib/restriction';
+import { effectOf, isAutomatic, markOf, reasonOf, wordingOf } from '../../lib/restriction';
 import { href, router } from '../../lib/router.svelte';
-import { isIncoming } from '../../lib/target';
 import { bytes, oneLine, short, targetOf, visible } from '../../lib/text';
 import { local } from '../../lib/time';
-import type { Kind, Moment } from '../../lib/types';
+import type { Moment } from '../../lib/types';
 import { who } from '../../lib/who';
 import { en } from './en';
 import { exemptionSentence } from './exemption';
@@ -43,7 +42,7 @@ export function sentenceOf(m: Moment): Sentence {
     case 'incident_ended':
       return line('siren', 'ok', x.over(kindName(m.kind ?? '')), incident);
     case 'policy':
-      return line('siren', m.kind === 'acting' ? 'blocked' : 'pending', x.policy(visible(m.policy ?? '', 40), m.kind ?? '', m.step ?? 0), incident);
+      return line('siren', m.kind === 'acting' ? 'muted' : 'pending', x.policy(visible(m.policy ?? '', 40), m.kind ?? '', m.step ?? 0), incident);
     case 'exception':
       return line('shield', 'muted', (m.event === 'ended' ? x.exemptOver : x.exempt)(m.effect ? effectOf(m.effect) : t().allVMs.title), '/all-vms');
     case 'quota':
@@ -96,12 +95,12 @@ export function sentenceOf(m: Moment): Sentence {
   }
   const kind = t().incidents.kinds[m.incident_kind ?? ''];
   const why = kind ? x.because(kind) : reasonOf(m.reason ?? '');
-  const hasPeers = !!m.target && (isIncoming(m.target) || (!!m.target.all_vms && m.kind === 'drop'));
-  const text = ((hasPeers ? (x.peers[m.type] ?? x.peersSet) : x.block[m.type]) ?? x.blocked[m.kind as Kind] ?? x.blocked.drop)(why);
+  const text = (x.changed[wordingOf(m.effect)][m.type] ?? x.set[m.effect?.shape ?? 'drop'])(why);
   const over = m.type === 'block_lifted' || m.type === 'block_ended';
-  const icon = over ? 'unlock' : m.type === 'block_set' || m.type === 'block_started' ? 'ban' : 'clock';
+  const began = m.type === 'block_set' || m.type === 'block_started';
+  const { icon, look } = began ? markOf(m.effect) : over ? { icon: 'unlock' as const, look: 'ok' } : { icon: 'clock' as const, look: 'pending' };
   const note = noteOf(m.unblock_note ?? (m.policy || isAutomatic(m) ? '' : m.note));
-  const sentence = line(icon, over ? 'ok' : icon === 'ban' ? 'blocked' : 'pending', text, href('blacklist', m.block ?? ''), note);
+  const sentence = line(icon, look, text, href('blacklist', m.block ?? ''), note);
   if (!m.count) return sentence;
   const state = { block_lifted: 'lifted', block_ended: 'ended' }[m.type as string] ?? 'all';
   const search = router.query.get('search') ?? '';
