@@ -531,6 +531,7 @@ export interface components {
             actor: string;
             confirm_by?: string;
             counters?: components["schemas"]["Counters"];
+            covered_by?: string[];
             created_at: string;
             /** @enum {string} */
             direction: "both" | "in" | "out";
@@ -557,6 +558,7 @@ export interface components {
             overridden_at?: string;
             paused?: boolean;
             ports?: components["schemas"]["Port"][];
+            protects?: boolean;
             public_note?: string;
             public_only?: boolean;
             rate?: components["schemas"]["Rate"];
@@ -566,6 +568,8 @@ export interface components {
             redirect_to?: string;
             restriction?: components["schemas"]["Restriction"];
             revision: number;
+            /** @enum {string} */
+            shape: "drop" | "reject" | "redirect" | "new_only" | "ports" | "public_ports" | "limit" | "public_limit" | "gate" | "keep_out" | "keep_out_new" | "keep_out_ports" | "allow_only";
             since?: string;
             started_at?: string;
             starts_at?: string;
@@ -647,6 +651,7 @@ export interface components {
         };
         BlockedBy: {
             block: string;
+            protects?: boolean;
             reason: string;
         };
         BlocksOnAll: {
@@ -1025,8 +1030,11 @@ export interface components {
             more_addresses?: number;
             new_only?: boolean;
             ports?: components["schemas"]["Port"][];
+            protects?: boolean;
             public_only?: boolean;
             rate?: components["schemas"]["Rate"];
+            /** @enum {string} */
+            shape: "drop" | "reject" | "redirect" | "new_only" | "ports" | "public_ports" | "limit" | "public_limit" | "gate" | "keep_out" | "keep_out_new" | "keep_out_ports" | "allow_only";
         };
         Egress: {
             blocked?: boolean;
@@ -1191,7 +1199,9 @@ export interface components {
         };
         ExplainedConnection: {
             closed_ports?: components["schemas"]["Port"][];
+            depends_on_sender?: string[];
             dst?: string;
+            except?: string[];
             nodes: components["schemas"]["NodeExplanation"][];
             path?: string[];
             src?: string;
@@ -1208,6 +1218,8 @@ export interface components {
             kind: string;
             new_only?: boolean;
             reason: string;
+            /** @enum {string} */
+            shape?: "drop" | "reject" | "redirect" | "new_only" | "ports" | "public_ports" | "limit" | "public_limit" | "gate" | "keep_out" | "keep_out_new" | "keep_out_ports" | "allow_only";
             since: string;
             started?: boolean;
             target: components["schemas"]["Target"];
@@ -1598,6 +1610,14 @@ export interface components {
             sources?: components["schemas"]["TrafficSource"][];
             terms?: components["schemas"]["QuotaTerms"];
         };
+        KeptOut: {
+            block: string;
+            effect: components["schemas"]["Effect"];
+            reason: string;
+            target: components["schemas"]["Target"];
+            vm_name?: string;
+            what: string;
+        };
         KeptVolumeList: {
             items: components["schemas"]["KeptVolumeStatus"][];
         };
@@ -1693,6 +1713,7 @@ export interface components {
             loaded_at?: string;
             name: string;
             note: string;
+            only_protects?: boolean;
             origin: string;
             owner: string;
             revision: number;
@@ -1951,6 +1972,7 @@ export interface components {
             type: "incident_began" | "incident_ended" | "block_set" | "block_agreed" | "block_started" | "block_changed" | "block_lifted" | "block_ended" | "vm_new" | "vm_moved" | "vm_lost" | "vm_gone" | "problem" | "login" | "policy" | "second_address" | "dns" | "takeover" | "service" | "problem_over" | "agent_killed" | "no_quorum" | "node_joined" | "node_drained" | "node_undrained" | "node_retired" | "host" | "owner" | "exception" | "quota" | "quota_added" | "quota_reset" | "fixed" | "exemption" | "mail_sent" | "mail_failed";
             unblock_note?: string;
             vm?: string;
+            what?: string;
         };
         Move: {
             began: string;
@@ -2052,6 +2074,7 @@ export interface components {
             blocked: boolean;
             context?: string;
             name?: string;
+            only_protects?: boolean;
             outside?: boolean;
             owner?: string;
             sure: boolean;
@@ -2776,11 +2799,13 @@ export interface components {
             by?: components["schemas"]["BlockedBy"][];
             details?: components["schemas"]["RestrictionDetails"];
             effects: components["schemas"]["Effect"][];
+            kept_out_by?: components["schemas"]["KeptOut"][];
             /** @enum {string} */
             level: "none" | "partial" | "full";
             node?: string;
             not_in_force?: string;
             not_lifted?: string;
+            only_protects?: boolean;
             planned?: components["schemas"]["BlockedBy"][];
             starts?: string;
             /** @enum {string} */
@@ -3575,6 +3600,7 @@ export interface components {
             level?: "partial" | "full";
             name?: string;
             node?: string;
+            only_protects?: boolean;
             owner?: string;
             state: string;
             unconfirmed?: boolean;
@@ -3775,6 +3801,7 @@ export const billingServiceStateValues: ReadonlyArray<FlattenedDeepRequired<comp
 export const blockDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["direction"]> = ["both", "in", "out"];
 export const blockKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
 export const blockMail_customerValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["mail_customer"]> = ["yes", "no"];
+export const blockShapeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["shape"]> = ["drop", "reject", "redirect", "new_only", "ports", "public_ports", "limit", "public_limit", "gate", "keep_out", "keep_out_new", "keep_out_ports", "allow_only"];
 export const blockStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["state"]> = ["pending", "active", "lifted", "ended"];
 export const blockWarning_codeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Block"]["warning_code"]> = ["account_without_vms", "target_gone", "cuts_others", "key_used", "private_prefix", "wrong_direction"];
 export const blockRequestDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["BlockRequest"]["direction"]> = ["both", "in", "out"];
@@ -3795,11 +3822,13 @@ export const dueWhatValues: ReadonlyArray<FlattenedDeepRequired<components>["sch
 export const effectDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Effect"]["direction"]> = ["both", "in", "out"];
 export const effectFamilyValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Effect"]["family"]> = ["ipv4", "ipv6"];
 export const effectKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Effect"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
+export const effectShapeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Effect"]["shape"]> = ["drop", "reject", "redirect", "new_only", "ports", "public_ports", "limit", "public_limit", "gate", "keep_out", "keep_out_new", "keep_out_ports", "allow_only"];
 export const epochHowValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Epoch"]["how"]> = ["recover", "restore"];
 export const exemptionSourceValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Exemption"]["source"]> = ["grant", "do_not_block_until", "protection", "policy"];
 export const exemptionRequestDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ExemptionRequest"]["direction"]> = ["both", "in", "out"];
 export const exemptionResultSourceValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ExemptionResult"]["source"]> = ["grant", "do_not_block_until", "protection", "policy"];
 export const explainedConnectionVerdictValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ExplainedConnection"]["verdict"]> = ["pass", "drop", "reject", "redirect", "limit", "unknown"];
+export const explainedHoldShapeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ExplainedHold"]["shape"]> = ["drop", "reject", "redirect", "new_only", "ports", "public_ports", "limit", "public_limit", "gate", "keep_out", "keep_out_new", "keep_out_ports", "allow_only"];
 export const followFollowValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Follow"]["follow"]> = ["name", "mac", "address"];
 export const gossipKeyStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["GossipKey"]["state"]> = ["added", "primary", "old"];
 export const incidentSeverityValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Incident"]["severity"]> = ["critical", "warning"];
@@ -4079,6 +4108,7 @@ export type JoinRequest = components["schemas"]["JoinRequest"];
 export type JoinToken = components["schemas"]["JoinToken"];
 export type JoinTokenRequest = components["schemas"]["JoinTokenRequest"];
 export type JournalEntry = components["schemas"]["JournalEntry"];
+export type KeptOut = components["schemas"]["KeptOut"];
 export type KeptVolumeList = components["schemas"]["KeptVolumeList"];
 export type KeptVolumeStatus = components["schemas"]["KeptVolumeStatus"];
 export type KeyRotation = components["schemas"]["KeyRotation"];
