@@ -31,8 +31,8 @@ func TestSlowProtectionsAreNotWordedAsPunishments(t *testing.T) {
 		return made.Block.ID
 	}
 	gate := add(client.BlockRequest{Target: client.Target{VM: gated}, Kind: "gate"})
-	allowed := add(client.BlockRequest{Target: client.Target{ToVM: filtered}, Kind: "ports", Ports: []client.Port{{Protocol: "tcp", From: 22}},
-		ExceptFrom: &wire.Peers{Prefixes: []string{"192.0.2.0/24"}}})
+	allowed := add(client.BlockRequest{Target: client.Target{ToVM: filtered}, Kind: "ports",
+		Ports: []client.Port{{Protocol: "tcp", From: 22}}, ExceptFrom: &wire.Peers{Prefixes: []string{"192.0.2.0/24"}}})
 	keptOut := add(client.BlockRequest{Target: client.Target{ToVM: filtered}, From: &wire.Peers{Prefixes: []string{"203.0.113.7"}}})
 	b := open(t, l, "node-1")
 	b.login("operator")
@@ -104,7 +104,8 @@ func TestSlowAddressesAreKeptFromOneVM(t *testing.T) {
 	b.confirm("Remove")
 	b.until("every node has lifted it", `document.querySelector('dialog [data-receipts=complete]')`+
 		` && document.querySelector('[data-filters="1"]')`)
-	b.until("the outcome is about a filter", says("dialog [data-outcome]", "This filter no longer protects guest1")+" && "+notPunished("dialog"))
+	b.until("the outcome is about a filter", says("dialog [data-outcome]", "This filter no longer protects guest1")+
+		" && "+notPunished("dialog"))
 	b.click("Close")
 	b.click("Blocks")
 	b.until("the list does not show the VM as blocked", says("main table", "traffic to")+" && "+says("main table", "open only to")+

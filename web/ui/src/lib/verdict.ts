@@ -60,7 +60,8 @@ export function headlineOf(d: RestrictionDetails, subject: 'vm' | 'goneVM' | 'ac
     online: [online],
     stopped: [off || x.noVMs],
     cut_off: [x.cutOff, off],
-    restricted: unrestricted ? [off || online, protection, say(x.defaults, limits)] : [x.restricted(clausesOf(limits, d)), protection, off],
+    restricted: unrestricted ? [off || online, protection, say(x.defaults, limits)]
+      : [x.restricted(clausesOf(limits, d)), protection, off],
   }[d.state];
   if (restricting(d.planned).length) sentences.push(d.active.length && !unrestricted ? x.anotherPlanned : x.isPlanned);
   else if (d.planned.length) sentences.push(x.protectionPlanned);

@@ -6,7 +6,8 @@ const slowed = (why: string) => `Скорость ${S} ограничена ${wh
 const closed = (why: string) => `Порты ${S} закрыты ${why}.`;
 const filtered = (why: string) => `Для ${S} ${why} включён фильтр отправителей.`;
 const changes = (noun: string, a: string, expired: string): typeof en.changed.gate => ({
-  block_agreed: (why) => `${noun} ${S} ${why} запланирован${a}.`, block_changed: (why) => `${noun} ${S} ${why} ${a ? 'изменена' : 'изменён'}.`,
+  block_agreed: (why) => `${noun} ${S} ${why} запланирован${a}.`,
+  block_changed: (why) => `${noun} ${S} ${why} ${a ? 'изменена' : 'изменён'}.`,
   block_lifted: (why) => `${noun} ${S} ${why} снят${a}.`, block_ended: (why) => `${noun} ${S} ${why} ${expired}.`,
 });
 const block = changes('Блокировка', 'а', 'истекла');

@@ -98,7 +98,8 @@ export function sentenceOf(m: Moment): Sentence {
   const text = (x.changed[wordingOf(m.effect)][m.type] ?? x.set[m.effect?.shape ?? 'drop'])(why);
   const over = m.type === 'block_lifted' || m.type === 'block_ended';
   const began = m.type === 'block_set' || m.type === 'block_started';
-  const { icon, look } = began ? markOf(m.effect) : over ? { icon: 'unlock' as const, look: 'ok' } : { icon: 'clock' as const, look: 'pending' };
+  const { icon, look } = began ? markOf(m.effect)
+    : over ? { icon: 'unlock' as const, look: 'ok' } : { icon: 'clock' as const, look: 'pending' };
   const note = noteOf(m.unblock_note ?? (m.policy || isAutomatic(m) ? '' : m.note));
   const sentence = line(icon, look, text, href('blacklist', m.block ?? ''), note);
   if (!m.count) return sentence;
