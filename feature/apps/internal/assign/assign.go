@@ -131,15 +131,15 @@ func frontOf(c *state.Catalog, a *state.App, p *state.Placement) hostapi.Front {
 		}
 	}
 	for _, b := range backs {
-		if isNamedSender(c, a, b) {
+		if isPeer(c, a, b) {
 			f.Backs = append(f.Backs, hostapi.BackPeer{ID: b.ID, Key: b.Key, Addresses: b.Addresses(), Port: b.Port, Drain: drains(c, a, b)})
 		}
 	}
 	return f
 }
 
-// isNamedSender reports whether a place is a back in the tunnels of an app's fronts. No packet goes to a host that was removed.
-func isNamedSender(c *state.Catalog, a *state.App, p *state.Placement) bool {
+// isPeer reports whether a place is a back in the tunnels of an app's fronts. No packet goes to a host that was removed.
+func isPeer(c *state.Catalog, a *state.App, p *state.Placement) bool {
 	return !p.Front && p.Key != (hostapi.Key{}) && c.Hosts[p.Host] != nil && !a.Disowns(p)
 }
 

@@ -28,7 +28,7 @@ func WorkerRoute(c *state.Catalog, a *state.App, l state.Connection, host string
 // the plan retires it.
 func WorkerReplica(c *state.Catalog, worker *state.App) *state.Placement {
 	replicas := slices.DeleteFunc(slices.Clone(c.OfApp[worker.ID]), func(p *state.Placement) bool {
-		return !isNamedSender(c, worker, p) || drains(c, worker, p)
+		return !isPeer(c, worker, p) || drains(c, worker, p)
 	})
 	if len(replicas) == 0 {
 		return nil
