@@ -103,7 +103,7 @@ linters:
       - path: _test\.go
         linters: [gochecknoglobals, noctx, forbidigo, unparam, bodyclose]
       # The kind and the modifiers of a block are read by fsm and the enforcers,
-      - path: ^(fsm|enforce|feature/(allvms|filters|gate|quota/internal/metering))/
+      - path: ^(fsm|enforce|feature/(allvms|filters|gate|quota/internal/metering)|internal/testutil/fsmtest)/
         text: ask for the block's shape
         linters: [forbidigo]
       # by the converters, which copy them into another form,

@@ -24,7 +24,8 @@ func (e *explainer) sayExemptions(single netip.Prefix, d fsm.Direction) {
 		}
 	}
 	for _, b := range blocks {
-		if b.Override == nil || b.Direction != fsm.Both && b.Direction != d || len(b.Ports) > 0 && !b.HasPort(e.packet.Protocol, e.packet.DstPort) {
+		otherPort := len(b.Ports) > 0 && !b.HasPort(e.packet.Protocol, e.packet.DstPort)
+		if b.Override == nil || !b.ActsOn(d) || otherPort {
 			continue
 		}
 		if x := e.view.Exempting(b); x != nil && !e.local.inForce(b) {

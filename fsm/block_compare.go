@@ -18,7 +18,7 @@ func (t *Terms) Covers(other *Terms) bool {
 		return false
 	case a.public && !b.public, a.newOnly && !b.newOnly:
 		return false
-	case a.byPorts && !(b.byPorts && portsWithin(other.Ports, t.Ports)):
+	case a.byPorts && !b.byPorts, a.byPorts && !portsWithin(other.Ports, t.Ports):
 		return false
 	}
 	return t.coversRate(other) && t.coversSenders(other)

@@ -29,7 +29,7 @@ func withFilters(t *testing.T) (*apitest.Fleet, *Server) {
 	}
 	f.Apply(fsm.AddBlock{Target: fsm.Target{ToVM: "vm-1"},
 		Terms: fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 6, First: 22, Last: 22}}, ExceptFrom: senders("198.51.100.0/24")}})
-	f.Apply(fsm.AddBlock{Target: fsm.Target{ToVM: "vm-2"}, Terms: fsm.Terms{From: senders("203.0.113.7/32", "192.0.2.3/32")}, Reason: "attack"})
+	f.Apply(fsm.AddBlock{Target: fsm.Target{ToVM: "vm-2"}, Terms: fsm.Terms{From: senders("203.0.113.7/32", "192.0.2.3/32")}})
 	local := enforce.Local{Node: "n1"}
 	for vm := range f.View().VMs("") {
 		local.NICs = local.NICs.With(vm.ID, vm.NICs)

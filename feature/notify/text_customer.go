@@ -80,7 +80,7 @@ func closedForAll(view *fsm.View, e *Occurrence) bool {
 	lifted, known := view.Block(e.Block)
 	active, _ := causes.Of(view, e.subject())
 	return known && slices.ContainsFunc(active, func(c causes.Cause) bool {
-		return c.Block.Target.AllVMs && !c.Block.Protects() && lifted.Overlaps(&c.Block.Terms)
+		return c.Block.Target.AllVMs && lifted.Overlaps(&c.Block.Terms)
 	})
 }
 

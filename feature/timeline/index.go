@@ -64,7 +64,9 @@ func entryOf(m *Moment) entry {
 }
 
 func (e *entry) moment() Moment {
-	return Moment{At: e.at, Actor: e.actor, VM: e.vm, Owner: e.owner, Former: e.former, account: e.account, Target: e.target, senders: e.senders}
+	return Moment{
+		At: e.at, Actor: e.actor, VM: e.vm, Owner: e.owner, Former: e.former, account: e.account, Target: e.target, senders: e.senders,
+	}
 }
 
 // size estimates the window's memory in bytes.

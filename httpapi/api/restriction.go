@@ -43,7 +43,7 @@ func wireEffect(e *fsm.Effect, all []netip.Prefix) wire.Effect {
 	t := WireTerms(e.Block.Terms)
 	out := wire.Effect{
 		Shape: wire.Shape(e.Block.Shape()), Protects: e.Block.Protects(), Kind: t.Kind, Direction: t.Direction, Ports: t.Ports, Rate: t.Rate,
-		PublicOnly: t.PublicOnly, NewOnly: t.NewOnly, From: t.From, ExceptFrom: t.ExceptFrom,
+		PublicOnly: t.PublicOnly, NewOnly: t.NewOnly, From: t.From, ExceptFrom: t.ExceptFrom, //nolint:forbidigo // a converter
 	}
 	if e.Addresses == nil {
 		return out

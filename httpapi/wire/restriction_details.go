@@ -26,7 +26,7 @@ func (r *Restriction) detailedText() string {
 	}
 	for _, c := range d.Active {
 		if c.Target.AllVMs && r.Level != "full" && (d.State != VerdictUncertain || r.Verdict == VerdictUncertain) {
-			all.OnlyProtects = c.Effect.Protects && (all.OnlyProtects || all.Level == "none")
+			all.OnlyProtects = false
 			all.Level, all.By, all.What = "partial", append(all.By, BlockedBy{Block: c.Block}), append(all.What, c.What+" for all VMs")
 		}
 	}

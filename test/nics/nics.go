@@ -1,4 +1,4 @@
-// Package NICs measures what restrictions let through. It has a victim and a bystander for every kind of restriction on every kind of
+// Package nics measures what restrictions let through. It has a victim and a bystander for every kind of restriction on every kind of
 // NIC. Guests are open taps, whose frames it reads and writes as QEMU does, so they need neither a process nor a namespace.
 package nics
 

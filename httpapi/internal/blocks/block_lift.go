@@ -269,8 +269,8 @@ func liftedByID(stops []fsm.Stop) string {
 		}
 	}
 	what := map[fsm.Role]string{
-		fsm.RoleTarget: "other blocks that include it", fsm.RoleAnyVM: "blocks on all VMs", fsm.RoleReceiver: "filters that keep senders away from it",
-		fsm.RoleSender: "filters that keep it away from VMs",
+		fsm.RoleTarget: "other blocks that include it", fsm.RoleAnyVM: "blocks on all VMs",
+		fsm.RoleReceiver: "filters that keep senders away from it", fsm.RoleSender: "filters that keep it away from VMs",
 	}[stops[0].Role]
 	return fmt.Sprintf("; %s do, and are lifted by id: %s", what, text.FirstFew(ids, named, ", "))
 }

@@ -91,7 +91,7 @@ func (s *State) inherit(blocks []*fsm.Block, byHand map[string]bool) {
 		}
 		for c := range s.view.OpenOn(fsm.Target{VM: successor.VM}) {
 			_, known := s.Lines[c.ID]
-			if !known && !byHand[c.ID] && c.Actor == b.Actor && c.Reason == b.Reason && c.Kind == b.Kind && c.Note == b.Note {
+			if !known && !byHand[c.ID] && c.Actor == b.Actor && c.Reason == b.Reason && c.Shape() == b.Shape() && c.Note == b.Note {
 				s.Lines[c.ID] = line
 				break
 			}

@@ -67,7 +67,9 @@ type namedTerms struct {
 }
 
 func sampleTerms() []namedTerms {
-	tcp := func(first, last uint16) []fsm.PortRange { return []fsm.PortRange{{Protocol: 6, First: first, Last: last}} }
+	tcp := func(first, last uint16) []fsm.PortRange {
+		return []fsm.PortRange{{Protocol: 6, First: first, Last: last}}
+	}
 	oneMbit := fsm.Rate{Bits: 1e6}
 	host, network := &fsm.Senders{Prefixes: prefixes("198.51.100.7/32")}, &fsm.Senders{Prefixes: prefixes("198.51.100.0/24")}
 	list := &fsm.Senders{List: FormList}

@@ -259,7 +259,8 @@ func (m *Meter) beginReadings(ctx context.Context, p *plan, nics map[string]coun
 		case isNew && r.Key != restrict.ByInterface: // the statistics of a shared interface say nothing about one VM
 			m.ledger.MarkGap(key, m.uncounted.since(r.NICMatch), now, "it may have had traffic before its node began to count it")
 		case missed[element] > startupBytes:
-			m.ledger.MarkGap(key, m.uncounted.since(r.NICMatch), now, "up to "+text.Size(missed[element], text.Decimal)+" passed before it was counted")
+			why := "up to " + text.Size(missed[element], text.Decimal) + " passed before it was counted"
+			m.ledger.MarkGap(key, m.uncounted.since(r.NICMatch), now, why)
 		}
 	}
 	page.Counting = counting
