@@ -69,6 +69,7 @@ func TestAdjacentRangesCoverTogether(t *testing.T) {
 
 func TestStoppingFindsEveryFormInItsRole(t *testing.T) {
 	address := func(text string) fsm.Target { return fsm.Target{Prefix: netip.MustParsePrefix(text)} }
+	all := []fsm.Role{fsm.RoleTarget, fsm.RoleAnyVM, fsm.RoleReceiver, fsm.RoleSender}
 	roles := []string{"target", "any VM", "receiver", "sender"}
 	var out strings.Builder
 	for _, f := range fsmtest.Forms(t) {
@@ -80,13 +81,13 @@ func TestStoppingFindsEveryFormInItsRole(t *testing.T) {
 			address("198.51.100.7/32"), address("198.51.0.0/16"), address("192.0.2.1/32"),
 		}
 		for _, subject := range subjects {
-			for _, stop := range s.View().Stopping(subject) {
+			for _, stop := range s.View().Stopping(subject, all...) {
 				found = append(found, subject.String()+" as "+roles[stop.Role])
 			}
 		}
 		fmt.Fprintf(&out, "%-30s| %s\n", f, strings.Join(found, ", "))
 		s.Apply(fsm.LiftBlock{ID: id})
-		if slices.ContainsFunc(subjects, func(subject fsm.Target) bool { return len(s.View().Stopping(subject)) > 0 }) {
+		if slices.ContainsFunc(subjects, func(subject fsm.Target) bool { return len(s.View().Stopping(subject, all...)) > 0 }) {
 			t.Errorf("%v still stops something after its lift", f)
 		}
 	}

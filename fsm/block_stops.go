@@ -3,6 +3,7 @@ package fsm
 import (
 	"net/netip"
 	"slices"
+	"sync"
 
 	"github.com/palisade/palisade/fsm/internal/table"
 )
@@ -24,36 +25,38 @@ type Stop struct {
 	Role  Role
 }
 
-// Stopping returns the active blocks of all shapes that stop some packets of a VM, an account, an address or a network, ordered by their
-// roles. Match tells which of them act on one packet. A filter that allows only some senders stops nearly every address, so it counts only
-// for its receivers.
+// Stopping returns the active blocks of all shapes that stop some packets of a VM, an account, an address or a network, in the given roles
+// and their order. Match tells which of them act on one packet. A filter that allows only some senders stops nearly every address, so it
+// counts only for its receivers.
 //
-// The cost grows with the subject's VMs and the fleet's filters, so lists of VMs use Restriction instead.
-func (v *View) Stopping(subject Target) (stops []Stop) {
-	add := func(role Role, blocks []*Block) {
+// The cost grows with the subject's VMs, and for RoleSender with its addresses times the fleet's filters.
+func (v *View) Stopping(subject Target, roles ...Role) (stops []Stop) {
+	vms := sync.OnceValue(func() []*VM {
+		return slices.DeleteFunc(slices.Collect(v.vmsIn(subject)), func(vm *VM) bool { return vm.State == VMGone && subject.VM == "" })
+	})
+	for _, role := range roles {
+		var blocks []*Block
+		switch role {
+		case RoleTarget:
+			r, _, known := v.RestrictionOf(subject, nil)
+			for _, e := range r.Effects {
+				blocks = append(blocks, e.Block)
+			}
+			if !known && subject.Prefix.IsValid() {
+				blocks = v.activeWithin(subject.Prefix, vms())
+			}
+		case RoleAnyVM:
+			spares := func(b *Block) bool { return b.State != BlockActive || len(v.BoundBy(b, vms())) == 0 }
+			blocks = slices.DeleteFunc(v.RestrictingAllVMs(), spares)
+		case RoleReceiver:
+			blocks = v.activeFiltersOf(vms())
+		case RoleSender:
+			blocks = v.keepingOut(subject)
+		}
 		for _, b := range blocks {
 			stops = append(stops, Stop{b, role})
 		}
 	}
-	r, vms, single := v.RestrictionOf(subject, nil)
-	for _, e := range r.Effects {
-		stops = append(stops, Stop{e.Block, RoleTarget})
-	}
-	addresses := []netip.Prefix{subject.Prefix}
-	if !subject.Prefix.IsValid() {
-		addresses = nil
-		for _, vm := range vms {
-			addresses = append(addresses, vm.AllAddresses()...)
-		}
-	} else if !single {
-		vms = slices.Collect(v.VMsWithin(subject.Prefix))
-		add(RoleTarget, v.activeWithin(subject.Prefix, vms))
-	}
-	add(RoleAnyVM, slices.DeleteFunc(v.RestrictingAllVMs(), func(b *Block) bool {
-		return b.State != BlockActive || len(v.BoundBy(b, vms)) == 0
-	}))
-	add(RoleReceiver, v.activeFiltersOf(vms))
-	add(RoleSender, v.KeepingOut(addresses...))
 	return stops
 }
 
@@ -86,10 +89,16 @@ func (v *View) activeFiltersOf(vms []*VM) (filters []*Block) {
 	return byCreation(filters)
 }
 
-// KeepingOut returns the active filters that name one of the addresses, and drop its packets to a VM. It is the part of Stopping that has
-// RoleSender.
-func (v *View) KeepingOut(addresses ...netip.Prefix) (filters []*Block) {
-	addresses = slices.DeleteFunc(slices.Clone(addresses), func(p netip.Prefix) bool {
+// keepingOut returns the active filters that name an address of a subject, and drop its packets to a VM.
+func (v *View) keepingOut(subject Target) (filters []*Block) {
+	addresses := []netip.Prefix{subject.Prefix}
+	if !subject.Prefix.IsValid() {
+		addresses = nil
+		for vm := range v.vmsIn(subject) {
+			addresses = append(addresses, vm.AllAddresses()...)
+		}
+	}
+	addresses = slices.DeleteFunc(addresses, func(p netip.Prefix) bool {
 		_, protected := v.protectedSet().all.around(p)
 		return protected
 	})

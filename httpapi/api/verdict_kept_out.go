@@ -3,15 +3,15 @@ package api
 import (
 	"cmp"
 	"fmt"
-	"net/netip"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// KeptOutBy returns the filters that keep one of the addresses away from some VMs, as far as the caller may read them.
-func (q *Question) KeptOutBy(addresses ...netip.Prefix) (filters []wire.KeptOut) {
-	for _, b := range q.View.KeepingOut(addresses...) {
+// KeptOutBy returns the filters that keep an address or a VM away from some VMs, as far as the caller may read them.
+func (q *Question) KeptOutBy() (filters []wire.KeptOut) {
+	for _, stop := range q.View.Stopping(q.Target, fsm.RoleSender) {
+		b := stop.Block
 		if !MayRead(q.Scope, b) || q.ends(b) || len(filters) == maxBlocksNamed {
 			continue
 		}
@@ -28,7 +28,7 @@ func (q *Question) KeptOutBy(addresses ...netip.Prefix) (filters []wire.KeptOut)
 // addKeptOut completes the verdict on an address that is not cut off. The filters are not listed in By, because they belong to other
 // customers, and whoever frees the address by lifting those blocks would also let in all other senders.
 func (q *Question) addKeptOut(r *wire.Restriction) {
-	r.KeptOutBy = q.KeptOutBy(q.Target.Prefix)
+	r.KeptOutBy = q.KeptOutBy()
 	if len(r.KeptOutBy) == 0 {
 		return
 	}

@@ -52,11 +52,11 @@ func (f banFilter) remaining(v *fsm.View) []wire.Block { return activeWithin(v, 
 // activeWithin returns the active blocks that name a part of a prefix, and stop its packets, without the skipped ones.
 func activeWithin(v *fsm.View, within netip.Prefix, skip func(*fsm.Block) bool) []wire.Block {
 	found := []wire.Block{}
-	stops := v.Stopping(fsm.Target{Prefix: within})
+	stops := v.Stopping(fsm.Target{Prefix: within}, fsm.RoleTarget, fsm.RoleSender)
 	// The widest come first, so that single addresses can't crowd them out. Targets other than a prefix have -1 bits.
 	slices.SortStableFunc(stops, func(a, b fsm.Stop) int { return a.Block.Target.Prefix.Bits() - b.Block.Target.Prefix.Bits() })
 	for _, stop := range stops {
-		if v.NamesAddress(stop.Block, within) && stop.Role != fsm.RoleReceiver && !skip(stop.Block) && len(found) < maxListedBlocks {
+		if v.NamesAddress(stop.Block, within) && !skip(stop.Block) && len(found) < maxListedBlocks {
 			found = append(found, api.WireBlock(v, stop.Block))
 		}
 	}

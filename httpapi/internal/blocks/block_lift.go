@@ -174,15 +174,17 @@ func (s *Resource) tryLiftOf(ctx context.Context, in api.WriteInput, l *lift) (f
 			}
 		}
 	}
-	nothing := fsm.Result{Err: &fsm.Error{Code: fsm.CodeNotFound, Field: "actor",
-		Detail: fmt.Sprintf("%q has no block on %s for the reason %q", l.actor, t, l.Reason)}}
-	if l.actor == "" {
-		nothing.Err = &fsm.Error{Code: fsm.CodeNotFound, Field: "reason",
-			Detail: fmt.Sprintf("no block on %s has the reason %q%s", t, l.Reason, elsewhere(v, t, l.Reason))}
+	nothing := func() fsm.Result {
+		if l.actor != "" {
+			return fsm.Result{Err: &fsm.Error{Code: fsm.CodeNotFound, Field: "actor",
+				Detail: fmt.Sprintf("%q has no block on %s for the reason %q", l.actor, t, l.Reason)}}
+		}
+		return fsm.Result{Err: &fsm.Error{Code: fsm.CodeNotFound, Field: "reason",
+			Detail: fmt.Sprintf("no block on %s has the reason %q%s", t, l.Reason, elsewhere(ctx, v, t, l.Reason))}}
 	}
 	switch n := len(lifts.Ops); {
 	case n == 0:
-		return nothing, nil
+		return nothing(), nil
 	case n > fsm.MaxBatchOps:
 		return fsm.Result{Err: &fsm.Error{Code: fsm.CodeInvalid, Field: "target",
 			Detail: fmt.Sprintf("%d blocks would be lifted, at most %d are in one step; lift them by id", n, fsm.MaxBatchOps)}}, nil
@@ -201,7 +203,7 @@ func (s *Resource) tryLiftOf(ctx context.Context, in api.WriteInput, l *lift) (f
 		res = s.RefreshResult(ctx, res)
 	}
 	if res.Items = lifted(res.Items, selected); len(res.Items) == 0 { // somebody else has lifted them
-		return nothing, nil
+		return nothing(), nil
 	}
 	return res, nil
 }
@@ -221,7 +223,7 @@ func replaced(v *fsm.View, t fsm.Target) (gone []fsm.Target) {
 // elsewhere describes a block with the same reason on something related to the target: the account of a VM, one of its addresses, an
 // earlier VM with the same name, a VM of an account, or a filter. It returns "" if there is none. Whoever unblocks a customer who has paid
 // may have to lift that block instead.
-func elsewhere(v *fsm.View, t fsm.Target, reason string) string {
+func elsewhere(ctx context.Context, v *fsm.View, t fsm.Target, reason string) string {
 	find := func(t fsm.Target) *fsm.Block {
 		for b := range v.OpenOn(t) {
 			if b.Reason == reason {
@@ -235,7 +237,11 @@ func elsewhere(v *fsm.View, t fsm.Target, reason string) string {
 			return fmt.Sprintf("; block %s on its account %s does", b.ID, vm.Owner)
 		}
 	}
-	stops := slices.DeleteFunc(v.Stopping(t), func(s fsm.Stop) bool { return s.Block.Reason != reason })
+	roles := []fsm.Role{fsm.RoleTarget, fsm.RoleAnyVM, fsm.RoleReceiver}
+	if t.Prefix.IsValid() {
+		roles = append(roles, fsm.RoleSender)
+	}
+	stops := slices.DeleteFunc(v.Stopping(t, roles...), func(s fsm.Stop) bool { return s.Block.Reason != reason })
 	if vm, ok := v.VM(t.VM); ok && len(stops) > 0 && stops[0].Role == fsm.RoleTarget {
 		return fmt.Sprintf("; block %s on %s does", stops[0].Block.ID, appliesBy(vm, stops[0].Block))
 	}
@@ -253,7 +259,7 @@ func elsewhere(v *fsm.View, t fsm.Target, reason string) string {
 			}
 		}
 	}
-	return liftedByID(stops)
+	return liftedByID(slices.DeleteFunc(stops, func(s fsm.Stop) bool { return !api.CallerMayRead(ctx, s.Block) }))
 }
 
 // liftedByID names the blocks that stop packets of a target although they are not on it, such as its filters. It returns "" for none.

@@ -146,7 +146,7 @@ func (s *Resource) explainVM(ctx context.Context, v *fsm.View, ref string) (wire
 			Shape: wire.Shape(b.Shape()), NewOnly: b.SparesReplies(),
 		})
 	}
-	shown.Restriction.KeptOutBy = q.KeptOutBy(vm.AllAddresses()...)
+	shown.Restriction.KeptOutBy = q.KeptOutBy()
 	return out, nil
 }
 

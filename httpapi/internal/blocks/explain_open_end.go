@@ -52,7 +52,8 @@ func filtersOfOpenEnd(v *fsm.View, request fsm.Packet) []*fsm.Block {
 	if !request.Src.IsValid() {
 		toVM = replyTo(request)
 	}
-	filters := v.KeepingOut(netip.PrefixFrom(toVM.Src, toVM.Src.BitLen()))
+	sender := fsm.Target{Prefix: netip.PrefixFrom(toVM.Src, toVM.Src.BitLen())}
+	filters := api.Each(v.Stopping(sender, fsm.RoleSender), func(s fsm.Stop) *fsm.Block { return s.Block })
 	for b := range v.Filters() {
 		if request.DstPort != 0 && b.State == fsm.BlockActive && !b.KeepsOutSenders() && len(slices.Collect(v.Receivers(b.Target))) > 0 {
 			filters = append(filters, b)
