@@ -3,6 +3,7 @@ package blocks
 import (
 	"context"
 	"net/http"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -79,18 +80,38 @@ func outlasting(ctx context.Context, v *fsm.View, b *fsm.Block) (others []wire.O
 	if b.State.Over() || b.State == fsm.BlockActive && b.EndsAt.IsZero() {
 		return nil
 	}
-	candidates := slices.Collect(v.ActiveOn(b.Target))
-	r, _, _ := v.RestrictionOf(b.Target, nil)
-	for _, e := range r.Effects {
-		if e.Addresses == nil && e.Block.Target != b.Target {
-			candidates = append(candidates, e.Block)
-		}
-	}
-	for _, other := range candidates {
+	for _, other := range activeAround(v, b.Target) {
 		longer := b.State == fsm.BlockPending || other.EndsAt.IsZero() || other.EndsAt.After(b.EndsAt)
 		if other.ID != b.ID && longer && other.Covers(&b.Terms) && api.CallerMayRead(ctx, other) && len(others) < limit {
 			others = append(others, wire.OtherBlock{Block: other.ID, Reason: other.Reason, EndsAt: other.EndsAt})
 		}
 	}
 	return others
+}
+
+// activeAround returns the active blocks that apply to all of a target.
+func activeAround(v *fsm.View, t fsm.Target) []*fsm.Block {
+	blocks := slices.Collect(v.ActiveOn(t))
+	r, _, known := v.RestrictionOf(t, nil)
+	for _, e := range r.Effects {
+		if e.Addresses == nil && e.Block.Target != t {
+			blocks = append(blocks, e.Block)
+		}
+	}
+	for bits := t.Prefix.Bits() - 1; !known && bits > 0; bits-- { // a network has no restriction
+		for b := range v.ActiveOn(fsm.Target{Prefix: netip.PrefixFrom(t.Prefix.Addr(), bits).Masked()}) {
+			if slices.Equal(b.WithoutExceptions(t.Prefix), []netip.Prefix{t.Prefix}) {
+				blocks = append(blocks, b)
+			}
+		}
+	}
+	if t.ToVM == "" {
+		return blocks
+	}
+	for _, stop := range v.Stopping(fsm.Target{VM: t.ToVM}, fsm.RoleReceiver) {
+		if stop.Block.Target != t {
+			blocks = append(blocks, stop.Block)
+		}
+	}
+	return blocks
 }
