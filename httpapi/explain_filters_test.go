@@ -109,3 +109,17 @@ func TestAnAddressThatAFilterKeepsOutIsNotOnline(t *testing.T) {
 		t.Errorf("after the lift: %s", got)
 	}
 }
+
+func TestOnlyTheNodeOfAFiltersVMMakesItsSenderUncertain(t *testing.T) {
+	for node, want := range map[string]wire.Verdict{"n1": wire.VerdictRestricted, "n2": wire.VerdictUncertain} {
+		f := newFleet(t, "n2")
+		f.RunVM("vm-1", "web", node, "192.0.2.1")
+		f.Set(func() { f.Peers["n2"].Alive, f.Peers["n2"].Down = false, true })
+		visitor := &fsm.Senders{Prefixes: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}}
+		f.Apply(fsm.AddBlock{Target: fsm.Target{ToVM: "vm-1"}, Terms: fsm.Terms{From: visitor}})
+		r := decode[wire.Restriction](t, newServer(t, f).do(t, request{path: "/v1/restriction?address=203.0.113.7"}), 200)
+		if r.Verdict != want {
+			t.Errorf("with the VM on %s: %s, want %s", node, r.Verdict, want)
+		}
+	}
+}

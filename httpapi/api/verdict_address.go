@@ -1,6 +1,8 @@
 package api
 
 import (
+	"slices"
+
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -20,8 +22,7 @@ func (s *Shared) AddDoubtOfAddress(q *Question, out *wire.Restriction) {
 			continue
 		}
 		for b := range q.View.Blocks("") {
-			letsIn := b.IsFilter() && !b.KeepsOutSenders()
-			if !receipts.Begun(b) || letsIn || !q.View.NamesAddress(b, q.Target.Prefix) {
+			if !receipts.Begun(b) || !q.View.NamesAddress(b, q.Target.Prefix) || !stopsNamedOn(q.View, b, m.Member.ID) {
 				continue
 			}
 			applies := b.State == fsm.BlockActive && !b.Excepts(q.Target)
@@ -38,4 +39,13 @@ func (s *Shared) AddDoubtOfAddress(q *Question, out *wire.Restriction) {
 			return
 		}
 	}
+}
+
+// stopsNamedOn reports whether a node drops packets of the addresses that a block names. A filter does so only on the nodes of its VMs.
+func stopsNamedOn(v *fsm.View, b *fsm.Block, node string) bool {
+	if !b.IsFilter() {
+		return true
+	}
+	here := slices.ContainsFunc(slices.Collect(v.Receivers(b.Target)), func(vm *fsm.VM) bool { return vm.Node == node })
+	return b.KeepsOutSenders() && (here || b.Target.AllVMs)
 }
