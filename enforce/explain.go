@@ -53,7 +53,11 @@ func Explain(v *fsm.View, l Local, p fsm.Packet) fsm.Explanation {
 	}
 	getsThrough := out.Verdict == fsm.VerdictPass || out.Verdict == fsm.VerdictLimit
 	if i := slices.IndexFunc(e.blocks, func(h explained) bool { return h.match == fsm.DependsOnSender }); i >= 0 && getsThrough {
-		out.Verdict, out.Why = fsm.VerdictUnknown, "it depends on the sender, because of filter "+e.blocks[i].Block
+		why := "it depends on the sender, because of filter " + e.blocks[i].Block
+		if out.Verdict == fsm.VerdictLimit {
+			why += "; all others meet " + out.Why
+		}
+		out.Verdict, out.Why = fsm.VerdictUnknown, why
 	}
 	if out.Verdict != fsm.VerdictPass {
 		return out

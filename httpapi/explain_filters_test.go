@@ -123,3 +123,12 @@ func TestOnlyTheNodeOfAFiltersVMMakesItsSenderUncertain(t *testing.T) {
 		}
 	}
 }
+
+func TestAFilterDoesNotHideAGate(t *testing.T) {
+	f, s := withFilters(t)
+	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-2"}, Terms: fsm.Terms{Kind: fsm.Gate}})
+	n := explained(t, s, "dst=mail&port=80").Nodes[0]
+	if !strings.Contains(n.Why, "filter b2; all others meet block b3") || n.Holds[0].DependsOnSender || !n.Holds[1].DependsOnSender {
+		t.Errorf("%s: %+v", n.Why, n.Holds)
+	}
+}

@@ -49,19 +49,21 @@ type NodeExplanation struct {
 
 // ExplainedHold is one block that matches a packet or applies to a VM.
 type ExplainedHold struct {
-	Block     string    `json:"block" example:"b17"`
-	Target    Target    `json:"target"`
-	Reason    string    `json:"reason"`
-	Kind      string    `json:"kind" doc:"As the node enforces it: drop for a kind that its kernel does not support"`
-	Direction string    `json:"direction" doc:"For a packet: in or out, seen from the target. For a VM: the direction of the block"`
-	Shape     Shape     `json:"shape,omitempty" enum:"drop,reject,redirect,new_only,ports,public_ports,limit,public_limit,gate,keep_out,keep_out_new,keep_out_ports,allow_only" doc:"Absent if the node that was asked does not know the block yet"`
-	NewOnly   bool      `json:"new_only,omitempty" doc:"The block stops only new connections"`
-	By        string    `json:"by" doc:"Why it matches" example:"192.0.2.7 of VM vm-1"`
-	Treats    bool      `json:"treats" doc:"false if the block matches the packet's address, but not its port"`
-	Decides   bool      `json:"decides,omitempty" doc:"It is the strictest block, which decides what happens"`
-	Started   bool      `json:"started,omitempty" doc:"This node has started it by its own clock, because there was no quorum"`
-	Since     time.Time `json:"since"`
-	Counters  Counters  `json:"counters" doc:"Packets that were dropped for the block"`
+	Block     string `json:"block" example:"b17"`
+	Target    Target `json:"target"`
+	Reason    string `json:"reason"`
+	Kind      string `json:"kind" doc:"As the node enforces it: drop for a kind that its kernel does not support"`
+	Direction string `json:"direction" doc:"For a packet: in or out, seen from the target. For a VM: the direction of the block"`
+	Shape     Shape  `json:"shape,omitempty" enum:"drop,reject,redirect,new_only,ports,public_ports,limit,public_limit,gate,keep_out,keep_out_new,keep_out_ports,allow_only" doc:"Absent if the node that was asked does not know the block yet"`
+	NewOnly   bool   `json:"new_only,omitempty" doc:"The block stops only new connections"`
+	By        string `json:"by" doc:"Why it matches" example:"192.0.2.7 of VM vm-1"`
+	Treats    bool   `json:"treats" doc:"false if the block matches the packet's address, but not its port"`
+	// DependsOnSender is also set if the packet has no port, and the filter is about some ports.
+	DependsOnSender bool      `json:"depends_on_sender,omitempty" doc:"It is a filter, and stops such packets from some senders; none was given"`
+	Decides         bool      `json:"decides,omitempty" doc:"It is the strictest block, which decides what happens"`
+	Started         bool      `json:"started,omitempty" doc:"This node has started it by its own clock, because there was no quorum"`
+	Since           time.Time `json:"since"`
+	Counters        Counters  `json:"counters" doc:"Packets that were dropped for the block"`
 }
 
 // SilentNode is a node that did not answer.

@@ -74,7 +74,8 @@ func (in *ExplainInput) packet(src, dst packetEnd) (fsm.Packet, error) {
 	return p, nil
 }
 
-func wireNodeExplanation(v *fsm.View, r *fsm.Report, e *fsm.Explanation, node string) wire.NodeExplanation {
+func wireNodeExplanation(v *fsm.View, r *fsm.Report, p fsm.Packet, node string) wire.NodeExplanation {
+	e := fsm.AskExplain.Answer(r)
 	out := wire.NodeExplanation{
 		Node: node, Verdict: string(e.Verdict), Why: e.Why, Applied: r.Applied, Enforced: r.Enforced,
 		Holds: []wire.ExplainedHold{},
@@ -92,6 +93,7 @@ func wireNodeExplanation(v *fsm.View, r *fsm.Report, e *fsm.Explanation, node st
 		}
 		if b, ok := v.Block(h.Block); ok { // this node may be behind
 			w.Target, w.Reason, w.Shape, w.NewOnly = api.WireTarget(b.Target), b.Reason, wire.Shape(b.Shape()), b.SparesReplies()
+			w.DependsOnSender = matchIncoming(v, b, p) == fsm.DependsOnSender
 		}
 		out.Holds = append(out.Holds, w)
 	}

@@ -58,9 +58,9 @@ func (s *Resource) explainPacket(ctx context.Context, v *fsm.View, p fsm.Packet,
 // askNodes asks all nodes, or only the named one, what they do with a packet.
 func (s *Resource) askNodes(ctx context.Context, v *fsm.View, p fsm.Packet, node string) (out wire.Explanation) {
 	for _, r := range s.Tracker.Ask(ctx, fsm.AskExplain.Ask(p), node) {
-		switch e := fsm.AskExplain.Answer(&r.Report); {
-		case r.Ok && e != nil:
-			out.Nodes = append(out.Nodes, wireNodeExplanation(v, &r.Report, e, r.Member.ID))
+		switch {
+		case r.Ok && fsm.AskExplain.Answer(&r.Report) != nil:
+			out.Nodes = append(out.Nodes, wireNodeExplanation(v, &r.Report, p, r.Member.ID))
 		case r.Ok:
 			out.Silent = append(out.Silent, wire.SilentNode{Node: r.Member.ID, Why: "it is of a version that can't explain"})
 		default:

@@ -64,13 +64,9 @@ func filtersOfOpenEnd(v *fsm.View, request fsm.Packet) []*fsm.Block {
 
 // filtersOfOpenSender returns the filters on the path that drop a request or its reply from some senders, if the sender is missing.
 func filtersOfOpenSender(v *fsm.View, q *connectionTest, nodes []string) (filters []*fsm.Block) {
-	answerOf, toVM := q.requestOn, q.request
-	if q.request.Src.IsValid() {
-		answerOf, toVM = q.replyOn, replyTo(q.request)
-	}
 	for _, node := range nodes {
-		for _, h := range answerOf(node).Holds {
-			if b, known := v.Block(h.Block); known && matchIncoming(v, b, toVM) == fsm.DependsOnSender && !slices.Contains(filters, b) {
+		for _, h := range slices.Concat(q.requestOn(node).Holds, q.replyOn(node).Holds) {
+			if b, _ := v.Block(h.Block); h.DependsOnSender && !slices.Contains(filters, b) {
 				filters = append(filters, b)
 			}
 		}

@@ -193,6 +193,8 @@ func printCauses(t console.Terminal, r *client.Restriction) bool {
 func explainedRow(h client.ExplainedHold) []string {
 	by := h.By
 	switch {
+	case h.DependsOnSender:
+		by += " (depends on the sender)"
 	case !h.Treats:
 		by += " (has no effect on it)"
 	case h.Started:
