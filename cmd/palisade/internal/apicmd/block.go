@@ -299,8 +299,8 @@ func (c *BlockLsCmd) noteOthers(ctx context.Context, t console.Terminal, api *cl
 	if wantsPast := c.State != "active" && c.State != "pending"; wantsPast && !c.List && !t.JSON() {
 		t.Note("for past blocks on accounts, networks and lists that include it: palisade history %s\n", cli.Cell(c.Target))
 	}
-	if others, _ := openFilters(ctx, api, c.target(c.Target)); len(others) > 0 && !t.JSON() { // the list is right without them
-		t.Note("These filters keep senders away from %s:%s\n", cli.Cell(c.Target), blockLines(others))
+	if hint := unlistedFilters(ctx, api, c.target(c.Target)); hint != "" && !t.JSON() {
+		t.Note("This list has only the blocks on %s%s\n", cli.Cell(c.Target), hint)
 	}
 	r, err := api.Restriction(ctx, c.target(c.Target))
 	if err != nil { // the API reports no restriction for lists and networks

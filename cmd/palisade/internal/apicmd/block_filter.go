@@ -116,6 +116,20 @@ func (c *UnblockCmd) liftsFilter() bool {
 	return c.FromList != "" || c.ExceptFrom != "" || c.ExceptFromList != ""
 }
 
+// unlistedFilters returns an addition to a message that a target has no block: its filters, or those that keep it out. A failed request
+// only costs the hint.
+func unlistedFilters(ctx context.Context, api *client.Client, t client.Target) (hint string) {
+	if t.Prefix == "" {
+		own, _ := openFilters(ctx, api, t)
+		return filtersHint(own)
+	}
+	r, _ := api.Restriction(ctx, t)
+	for _, filter := range r.KeptOutBy {
+		hint = cmp.Or(hint, ". These filters keep it away from VMs, and are lifted by id:") + "\n  " + cli.Cell(filter.What)
+	}
+	return hint
+}
+
 // filtersHint returns an addition to an error that lists filters, "" if there are none.
 func filtersHint(blocks []client.Block) string {
 	if len(blocks) == 0 {

@@ -194,6 +194,9 @@ func resolveBlock(ctx context.Context, t console.Terminal, api *client.Client, w
 	case exact == nil && wider != nil:
 		return "", cli.Usagef("%s has no block of its own. Give the id of one that applies to it:%s", cli.Cell(word), blockLines(wider))
 	case exact == nil:
+		if hint := unlistedFilters(ctx, api, targets[0]); hint != "" {
+			return "", notFoundf("%s has no block of its own%s", word, hint)
+		}
 		return "", notFoundf("%s has no active or pending block; for earlier ones: palisade history %[1]s", word)
 	case wider != nil && !t.JSON():
 		t.Note("note: other blocks apply to %s, too:%s\n", cli.Cell(word), blockLines(wider))

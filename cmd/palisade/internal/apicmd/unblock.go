@@ -85,8 +85,8 @@ func (c *UnblockCmd) choose(ctx context.Context, t console.Terminal, api *client
 		return "", fmt.Errorf("no block is on exactly %s, so nothing was lifted. It is covered by:%s\nTo free only %[1]s, add --only",
 			name, blockLines(wider))
 	case len(exact) == 0:
-		others, _ := openFilters(ctx, api, c.target(c.Target)) // only for the hint
-		return "", fmt.Errorf("no block is on exactly %s%s, so nothing was lifted%s", name, c.withReason(), filtersHint(others))
+		hint := unlistedFilters(ctx, api, c.target(c.Target))
+		return "", fmt.Errorf("no block is on exactly %s%s, so nothing was lifted%s", name, c.withReason(), hint)
 	case !t.JSON():
 		if err := printBlocks(t, exact, "all", time.Now()); err != nil {
 			return "", err
