@@ -287,3 +287,18 @@ func TestAWarningSaysWhatTheBlockDoes(t *testing.T) {
 		}
 	}
 }
+
+func TestAGateDoesNotListItsAccountAsBlocked(t *testing.T) {
+	f := newFleet(t)
+	f.Apply(fsm.Batch{Ops: onNode("web", "n1", "52:54:00:00:00:01", "a", "203.0.113.7")})
+	s := newServer(t, f)
+	for _, c := range []struct {
+		kind fsm.Kind
+		want int
+	}{{fsm.Gate, 0}, {fsm.Reject, 1}} {
+		f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Terms: fsm.Terms{Kind: c.kind}})
+		if got := decode[wire.Page[wire.Account]](t, s.do(t, request{path: "/v1/accounts?blocked=true"}), 200); len(got.Items) != c.want {
+			t.Errorf("with %s: %d accounts are blocked", c.kind, len(got.Items))
+		}
+	}
+}

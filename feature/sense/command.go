@@ -27,7 +27,9 @@ func (c *trafficCmd) Run(ctx context.Context, t console.Terminal) error {
 			var rows [][]string
 			for _, b := range out.VMs {
 				blocked, mail := "no", ""
-				if b.Blocked {
+				if b.Restriction != nil && b.Restriction.OnlyProtects {
+					blocked = "protected"
+				} else if b.Blocked {
 					blocked = "yes"
 				}
 				if b.Mail != nil {

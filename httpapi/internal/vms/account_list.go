@@ -97,5 +97,5 @@ func (s *Resource) accountIDs(ctx context.Context, v *fsm.View, in *listAccounts
 
 func isRestricted(v *fsm.View, account string) bool {
 	r, _, _ := v.RestrictionOf(fsm.Target{Account: account}, nil)
-	return r.Level != fsm.Unrestricted
+	return r.Level != fsm.Unrestricted && !r.OnlyProtects()
 }
