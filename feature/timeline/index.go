@@ -44,6 +44,7 @@ type window struct {
 	missingUntil  time.Time // the latest time at which a record is missing or has lost its content
 	bansDroppedAt time.Time // the time of the last line that stands for dropped bans
 	readAt        time.Time
+	senders       int // number of prefixes that its entries' filters name
 }
 
 // entry has the fields of a record's moment that subject.includes looks at.
@@ -71,7 +72,7 @@ func (e *entry) moment() Moment {
 
 // size estimates the window's memory in bytes.
 func (win *window) size() int {
-	return 256*len(win.entries) + 4*len(win.banned) + 8*len(win.keys) + (64+len(recordSet{}))*len(win.actors)
+	return 256*len(win.entries) + 32*win.senders + 4*len(win.banned) + 8*len(win.keys) + (64+len(recordSet{}))*len(win.actors)
 }
 
 // wideNetwork is the networkKey of prefixes that span several networks.
@@ -188,6 +189,9 @@ func (win *window) add(w *walk, line []byte, end uint64) error {
 	if moments := w.moments(r, line); len(moments) > 0 && !isBan {
 		win.entries = append(win.entries, entryOf(&moments[0])) // a record's moments have one subject
 		win.addActor(moments[0].Actor, r.Seq)
+		if senders := moments[0].senders; senders != nil {
+			win.senders += len(senders.Prefixes)
+		}
 	}
 	return nil
 }

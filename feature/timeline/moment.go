@@ -142,6 +142,11 @@ func (w *walk) moment(r head, line []byte) (m Moment, counts bool) {
 	if !isObject && !isLogin && !slices.Contains([]string{"block", "vm", "node", "incident", "exemption"}, group) {
 		return m, false
 	}
+	if group == "block" {
+		m = r.moment()
+		m.ofBlock(r, line)
+		return m, m.Type != ""
+	}
 	var c change
 	if json.Unmarshal(line, &c) != nil || c.Outcome != "done" || c.After == nil && !isRemoval && group != "exemption" {
 		return m, false
@@ -150,9 +155,6 @@ func (w *walk) moment(r head, line []byte) (m Moment, counts bool) {
 	switch {
 	case isObject:
 		ofObject(&m, id, &c)
-	case group == "block":
-		m.ofBlock(r, &c)
-		m.setTerms(line)
 	case group == "exemption":
 		w.ofExemption(&m, r, line)
 	case group == "vm":
@@ -186,8 +188,21 @@ func (w *walk) setTenancy(m *Moment) {
 	}
 }
 
-func (m *Moment) ofBlock(r head, c *change) {
-	after := c.After
+func (m *Moment) ofBlock(r head, line []byte) {
+	var c struct {
+		Before *state
+		After  *struct {
+			state
+			fsm.AuditedTerms
+		}
+		Outcome string
+	}
+	if json.Unmarshal(line, &c) != nil || c.Outcome != "done" || c.After == nil {
+		return
+	}
+	after := &c.After.state
+	c.After.AuditedTerms.Kind = fsm.Kind(after.Kind) // the field of state has got the value
+	m.setTerms(c.After.Terms())
 	m.Block, m.Target, m.VM = r.Object, &after.Target, after.Target.Receiver().VM
 	m.Kind, m.Reason, m.Note = after.Kind, after.Reason, after.Note
 	m.setPolicy(after)
@@ -203,13 +218,9 @@ func (m *Moment) ofBlock(r head, c *change) {
 	}
 }
 
-// setTerms adds what the block of a record does.
-func (m *Moment) setTerms(line []byte) {
-	var c struct{ After fsm.AuditedTerms }
-	if json.Unmarshal(line, &c) != nil {
-		return
-	}
-	b := fsm.Block{Terms: c.After.Terms()}
+// setTerms adds what a block does.
+func (m *Moment) setTerms(t fsm.Terms) {
+	b := fsm.Block{Terms: t}
 	effect, what := api.EffectOf(&b)
 	m.Effect, m.senders = &effect, b.Senders()
 	if b.Shape() != fsm.ShapeDrop || !b.ActsOn(fsm.Both) {
