@@ -1214,6 +1214,7 @@ export interface components {
             by: string;
             counters: components["schemas"]["Counters"];
             decides?: boolean;
+            depends_on_sender?: boolean;
             direction: string;
             kind: string;
             new_only?: boolean;
