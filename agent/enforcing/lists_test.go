@@ -183,7 +183,7 @@ func (b *listBench) put(name string, prefixes ...string) *fsm.List {
 	return b.apply(fsm.CommitList{Upload: "u"}).List
 }
 
-func (b *listBench) block(name string) *fsm.Block {
+func (b *listBench) blockList(name string) *fsm.Block {
 	b.t.Helper()
 	return b.apply(fsm.AddBlock{Target: fsm.Target{List: name}}).Block
 }
@@ -231,7 +231,7 @@ func TestABlockOnAListIsConfirmedWhenItsContentIsInTheKernel(t *testing.T) {
 	gate := make(chan struct{})
 	b.kernel.set(func() { b.kernel.gate = gate })
 	b.put("feed", "198.51.100.0/24", "192.0.2.0/24")
-	block := b.block("feed")
+	block := b.blockList("feed")
 	single := b.block("203.0.113.9/32")
 	b.waitEnforced(b.index) // the single block is in force while the list is still being loaded
 	if r, err := b.enforcer.receipt(t.Context(), single); err != nil || !r.Enforced {
@@ -289,7 +289,7 @@ func TestListsAreNotConfirmedForGuestsThatTheyMiss(t *testing.T) {
 		t.Errorf("no list is blocked, but open returned %q", why)
 	}
 	b.put("feed", "198.51.100.0/24")
-	block := b.block("feed")
+	block := b.blockList("feed")
 	b.enforced(b.index)
 	type guests struct {
 		networks []string
@@ -336,7 +336,7 @@ func TestListsOnlyGrowBeforeCatchingUp(t *testing.T) {
 	b := newListBench(t, 6)
 	b.put("feed", "198.51.100.0/24") // takes 3 log entries
 	b.run()
-	b.block("feed")
+	b.blockList("feed")
 	b.protect("192.0.2.1/32")
 	b.eventually("guards are looked for in what an earlier life left", func() bool {
 		b.kernel.mu.Lock()
@@ -370,7 +370,7 @@ func recovered(t *testing.T) (*listBench, *fsm.Block) {
 	b := newListBench(t, 900)
 	b.formed()
 	b.put("feed", "198.51.100.0/24")
-	block := b.block("feed")
+	block := b.blockList("feed")
 	b.index = 1_000_000
 	b.apply(fsm.BeginEpoch{Fleet: "f1", Epoch: 2, How: fsm.EpochRecovered, Node: "n1"})
 	b.protect("192.0.2.1/32")
@@ -461,7 +461,7 @@ func TestANoteDoesNotChangeSinceWhenAListIsInForce(t *testing.T) {
 	b.protect("192.0.2.1/32")
 	close(b.caughtUp)
 	b.put("feed", "198.51.100.0/24")
-	block := b.block("feed")
+	block := b.blockList("feed")
 	b.enforced(b.index)
 	receipt := b.lists.Receipt(b.store.View(), block)
 	note, end := "told the owner", time.Unix(1_000_000, 0)
@@ -480,7 +480,7 @@ func TestANoteDoesNotChangeSinceWhenAListIsInForce(t *testing.T) {
 func TestListsStayUntilTheNodeKnowsItself(t *testing.T) {
 	b := newListBench(t, 0)
 	b.put("feed", "198.51.100.0/24")
-	b.block("feed")
+	b.blockList("feed")
 	b.lists.SetLocal(enforce.Local{Node: "n1"})
 	if err := b.lists.step(t.Context(), &listWork{view: b.store.View(), dirty: true, caughtUp: true}); err != nil {
 		t.Fatal(err)
@@ -501,7 +501,7 @@ func TestListsAreTriedAgainAndRepaired(t *testing.T) {
 	b.run()
 	b.protect()
 	b.put("feed", "198.51.100.0/24")
-	b.block("feed")
+	b.blockList("feed")
 	b.eventually("the failure is reported", func() bool { _, p := b.lists.Standing(); return p == "no memory" })
 	b.kernel.set(func() { b.kernel.fail = nil })
 	b.enforced(b.index)
@@ -584,7 +584,7 @@ func TestListsYieldToOthers(t *testing.T) {
 	b.run()
 	b.protect()
 	b.put("drop", "192.0.2.0/24")
-	b.block("drop")
+	b.blockList("drop")
 	b.enforced(b.index)
 	if got := niceness(); got != own {
 		t.Errorf("another thread has niceness %d, before it had %d", got, own)

@@ -22,7 +22,7 @@ func TestAReportCoversLists(t *testing.T) {
 	before := b.index
 	b.enforced(before)
 	b.kernel.set(func() { b.kernel.gate = gate })
-	on := b.block("drop")
+	on := b.blockList("drop")
 	plain := b.block("203.0.113.9/32")
 	ask := func(q fsm.Query) fsm.Report {
 		t.Helper()
