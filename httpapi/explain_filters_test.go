@@ -50,7 +50,7 @@ func TestExplainSaysWhenFiltersDependOnTheOpenEnd(t *testing.T) {
 		{"dst=web", "unknown", office, ""},
 		{"dst=web&port=80", "pass", "", ""},
 		{"dst=web&proto=udp", "pass", "", ""},
-		{"src=web&port=22", "pass", "", office},
+		{"src=web&port=22", "pass", "", ""},
 		{"dst=mail&port=80", "unknown", visitor, ""},
 		{"src=mail&port=80", "unknown", visitor, ""}, // the replies
 		{"src=198.51.100.9&dst=web&port=22", "pass", "", ""},

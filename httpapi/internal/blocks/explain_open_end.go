@@ -59,7 +59,11 @@ func filtersOfOpenEnd(v *fsm.View, request fsm.Packet) []*fsm.Block {
 			filters = append(filters, b)
 		}
 	}
-	return slices.DeleteFunc(filters, func(b *fsm.Block) bool { return matchIncoming(v, b, toVM) != fsm.Matches })
+	return slices.DeleteFunc(filters, func(b *fsm.Block) bool {
+		vm, known := v.VM(b.Target.ToVM)
+		toItself := known && slices.ContainsFunc(vm.AllAddresses(), sender.Prefix.Overlaps)
+		return toItself || matchIncoming(v, b, toVM) != fsm.Matches
+	})
 }
 
 // filtersOfOpenSender returns the filters on the path that drop a request or its reply from some senders, if the sender is missing.

@@ -71,7 +71,7 @@ func printVerdicts(t console.Terminal, e *client.Explanation) error {
 func connectionAnswer(c *wire.ExplainedConnection) string {
 	verdict, why := cmp.Or(c.Verdict, "unknown"), cmp.Or(c.Why, "this node's version gives only the verdicts of single nodes")
 	if len(c.DependsOnSender) > 0 {
-		verdict, why = "it depends on the sender", strings.Join(c.DependsOnSender, "; ")
+		verdict, why = "it depends on the sender", strings.Join(slices.Concat(c.DependsOnSender, c.Except), "; ")
 	}
 	if len(c.ClosedPorts) > 0 {
 		ports := make([]string, len(c.ClosedPorts))
@@ -80,7 +80,7 @@ func connectionAnswer(c *wire.ExplainedConnection) string {
 		}
 		verdict, why = verdict+", except to the closed ports "+strings.Join(ports, ", "), "on other ports, "+why
 	}
-	if len(c.Except) > 0 {
+	if len(c.Except) > 0 && len(c.DependsOnSender) == 0 {
 		verdict, why = verdict+", except where a filter stops them", strings.Join(c.Except, "; ")+"; elsewhere, "+why
 	}
 	return cli.Cell(fmt.Sprintf("connections from %s to %s: %s (%s)", cmp.Or(c.Src, "anywhere"), cmp.Or(c.Dst, "anywhere"), verdict, why))
