@@ -297,7 +297,8 @@ func TestAGateDoesNotListItsAccountAsBlocked(t *testing.T) {
 		want int
 	}{{fsm.Gate, 0}, {fsm.Reject, 1}} {
 		f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "web"}, Terms: fsm.Terms{Kind: c.kind}})
-		if got := decode[wire.Page[wire.Account]](t, s.do(t, request{path: "/v1/accounts?blocked=true"}), 200); len(got.Items) != c.want {
+		got := decode[wire.Page[wire.Account]](t, s.do(t, request{path: "/v1/accounts?all=true&blocked=true"}), 200)
+		if len(got.Items) != c.want {
 			t.Errorf("with %s: %d accounts are blocked", c.kind, len(got.Items))
 		}
 	}
