@@ -2,11 +2,9 @@ package host
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"log/slog"
-	"net"
 	"os"
 	"os/exec"
 	"strings"
@@ -50,44 +48,15 @@ func TestACopyThatAnUpdateInterruptsDoesNotStopTheNewVersion(t *testing.T) {
 	})
 }
 
-func TestTheServiceThawsAVolumeOnlyForOrdersThatStopTheApp(t *testing.T) {
-	t.Chdir(t.TempDir()) // a socket's path must be short
-	withVolume(t, ".", func(mount string) error {
-		process, err := net.Listen("unix", placement.Socket)
-		if err != nil {
+func TestTheServiceThawsAVolumeBeforeItStopsTheAppOfAnOldProcess(t *testing.T) {
+	dir := t.TempDir()
+	withVolume(t, dir, func(mount string) error {
+		freeze := func() error { return exec.CommandContext(t.Context(), "fsfreeze", "--freeze", mount).Run() }
+		if err := freeze(); err != nil {
 			return err
 		}
-		defer process.Close()
-		u, versions := newUnit(".", nil), make(chan int, 1)
-		u.failed, u.report = func(error) {}, func([]hostapi.Place) {}
-		u.prepare = func(context.Context) (placement.Orders, error) {
-			return placement.Orders{Back: &placement.Replica{Back: hostapi.Back{Version: <-versions, Volume: &hostapi.Volume{}}}}, nil
-		}
-		ctx, stop := context.WithCancel(t.Context())
-		go u.run(ctx)
-		defer func() { stop(); <-u.done }()
-		versions <- 1
-		c, err := process.Accept()
-		if err != nil {
-			return err
-		}
-		defer c.Close()
-		orders := json.NewDecoder(c)
-		freeze := func() error { return exec.CommandContext(ctx, "fsfreeze", "--freeze", mount).Run() }
-		if err := errors.Join(orders.Decode(new(placement.Orders)), freeze()); err != nil {
-			return err
-		}
-		for _, version := range []int{1, 2} {
-			versions <- version
-			u.wake()
-			if err := orders.Decode(new(placement.Orders)); err != nil {
-				return err
-			}
-			if thawed := freeze() == nil; thawed != (version == 2) { // a frozen volume can't be frozen again
-				t.Errorf("after orders for version %d, the volume is thawed: %t", version, thawed)
-			}
-		}
-		return nil
+		newUnit(dir, nil).stopApp(t.Context(), &placement.Replica{Back: hostapi.Back{ID: "p1", Volume: &hostapi.Volume{}}})
+		return freeze() // a frozen volume can't be frozen again
 	})
 }
 
