@@ -102,6 +102,9 @@ func TestSlowChangesNeverTakeAnAppDown(t *testing.T) {
 					}
 				}
 				v.none(t, fmt.Sprint(c.args[1:]))
+				if c.label != "" { // a replica that has not yet set its trap misses the stop signal, and keeps its room for the stop timeout
+					l.awaitBacks(t, "shop", 2)
+				}
 			}
 		})
 	}
