@@ -149,7 +149,7 @@ export const en = {
   targets: { vm: 'VM', prefix: 'Address', account: 'Account', list: 'List' },
   states: { active: 'active', pending: 'scheduled', ended: 'ended' },
   vmStates: { declared: 'added manually', running: 'running', migrating: 'migrating', stopped: 'stopped', lost: 'lost', gone: 'gone' },
-  restriction: { none: 'not blocked', partial: 'partly blocked', full: 'cut off', notYet: 'not in force yet', wouldBe: (what: string) => `would be ${what}`, notLifted: 'may still be cut off', planned: 'will be blocked', uncertain: 'unknown', away: (node: string) => `${node} does not answer, so nobody knows whether packets pass.`, stays: 'It stays restricted:' },
+  restriction: { none: 'not blocked', partial: 'partly blocked', full: 'cut off', notYet: 'not in force yet', wouldBe: (what: string) => `would be ${what}`, notLifted: 'an ended block may still apply', planned: 'will be blocked', uncertain: 'unknown', away: (node: string) => `${node} does not answer, so nobody knows whether packets pass.`, stays: 'It stays restricted:' },
   protection: { active: 'attack protection', planned: 'protection scheduled', keptOut: 'kept away from some VMs' },
   effects: {
     more: (n: number) => `${n} more ${plural(n, 'address', 'addresses')}`, on: (text: string, where: string) => `${where} ${text}`,

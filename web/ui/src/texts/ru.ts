@@ -151,7 +151,7 @@ export const ru: Texts = {
   targets: { vm: 'Машина', prefix: 'Адрес', account: 'Клиент', list: 'Список' },
   states: { active: 'действует', pending: 'запланирована', ended: 'истекла' },
   vmStates: { declared: 'добавлена', running: 'работает', migrating: 'переезжает', stopped: 'остановлена', lost: 'потеряна', gone: 'удалена' },
-  restriction: { none: 'без блокировок', partial: 'частично закрыта', full: 'отключена от сети', notYet: 'ещё не действует', wouldBe: (what) => `была бы ${what}`, notLifted: 'возможно, ещё отключена', planned: 'будет заблокирована', uncertain: 'неизвестно', away: (node) => `${node} не отвечает, поэтому неизвестно, проходят ли пакеты.`, stays: 'Остаётся ограничение:' },
+  restriction: { none: 'без блокировок', partial: 'частично закрыта', full: 'отключена от сети', notYet: 'ещё не действует', wouldBe: (what) => `была бы ${what}`, notLifted: 'снятая блокировка может ещё действовать', planned: 'будет заблокирована', uncertain: 'неизвестно', away: (node) => `${node} не отвечает, поэтому неизвестно, проходят ли пакеты.`, stays: 'Остаётся ограничение:' },
   protection: { active: 'защита от атаки', planned: 'защита запланирована', keptOut: 'нет доступа к части машин' },
   effects: {
     more: (n) => `ещё ${n} ${plural(n, 'адрес', 'адреса', 'адресов')}`, on: (text, where) => `${where}: ${text}`,
