@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
@@ -108,6 +109,46 @@ func TestThePageForContributorsHasEveryShapeWithItsEnforcer(t *testing.T) {
 				slices.Contains(strings.Split(cells[2], ", "), target) && cells[3] == "`"+folders[f.Block.Enforcer()]+"`"
 		}) {
 			t.Errorf("BLOCKS.md has no row for %v, whose shape is %s", f, f.Block.Shape())
+		}
+	}
+}
+
+func TestStoppingLeavesOutWhatStopsNothing(t *testing.T) {
+	vm := fsm.Target{VM: fsmtest.FormVM}
+	network := func(text string) fsm.Target { return fsm.Target{Prefix: netip.MustParsePrefix(text)} }
+	count := func(s *fsmtest.State, subjects ...fsm.Target) (n int) {
+		for _, subject := range subjects {
+			n += len(s.View().Stopping(subject, fsm.RoleTarget, fsm.RoleAnyVM, fsm.RoleReceiver, fsm.RoleSender))
+		}
+		return n
+	}
+	for _, f := range fsmtest.Forms(t) {
+		check := func(what string, ops []fsm.Op, subjects ...fsm.Target) {
+			s := fsmtest.NewForForms(t)
+			for _, op := range ops {
+				s.Apply(op)
+			}
+			if n := count(s, subjects...); n > 0 {
+				t.Errorf("%v, %s: %d blocks stop packets", f, what, n)
+			}
+		}
+		pending := f.Add
+		pending.StartsAt = time.Now().Add(time.Hour)
+		check("pending", []fsm.Op{pending}, vm, network("203.0.113.0/24"), network("198.51.0.0/16"))
+		switch on := f.Add.Target; {
+		case on.AllVMs:
+			check("a protected VM", []fsm.Op{f.Add, fsm.PutProtected{VM: fsmtest.FormVM}}, vm)
+			exempt := fsm.GrantExemption{Subject: vm, From: fsm.CauseOf(f.Block)}
+			if f.Block.IsFilter() {
+				exempt.From = fsm.Cause{On: fsm.Target{List: fsmtest.FormList}}
+			}
+			check("an exempt VM", []fsm.Op{f.Add, exempt}, vm)
+		case on.ToAccount != "":
+			check("an account without VMs", []fsm.Op{f.Add, fsm.DeclareVM{ID: fsmtest.FormVM, Owner: "buyer"}}, vm, network("198.51.100.7/32"))
+		}
+		if f.Block.KeepsOutSenders() && f.Block.SenderList() != "" {
+			protected := network("198.51.100.7/32")
+			check("a protected sender", []fsm.Op{f.Add, fsm.PutProtected{Prefix: protected.Prefix}}, protected)
 		}
 	}
 }
