@@ -79,6 +79,7 @@ type explainer struct {
 	// byInterface is set if the block that is being examined matches only the interfaces of a guest, and not the address of that end.
 	byInterface bool
 	only        guestAddress // that guest, if other machines may have its address
+	receiver    *fsm.VM      // whose filters are being examined
 	blocks      []explained
 	exempt      []string
 }

@@ -35,7 +35,8 @@ func dropped(rank int, why string) effect { return effect{rank, fsm.VerdictDrop,
 // TrafficOf describes a packet as its source (fsm.Out) or its destination (fsm.In) sees it.
 func TrafficOf(v *fsm.View, p fsm.Packet, d fsm.Direction) fsm.Traffic {
 	return fsm.Traffic{
-		Direction: d, Protocol: p.Protocol, Port: p.DstPort, Sender: p.Src.Unmap(), MayBeReply: passesAsReply(p),
+		Direction: d, Protocol: p.Protocol, Port: p.DstPort, SourcePort: p.SrcPort, Sender: p.Src.Unmap(),
+		Reply: p.Reply, MayBeReply: passesAsReply(p),
 		Private: !addrscope.New(v.Networks()).Public(p.Src.Unmap(), p.Dst.Unmap(), d),
 	}
 }
@@ -48,10 +49,12 @@ func (e *explainer) add(b *fsm.Block, d fsm.Direction, by string) {
 	if slices.ContainsFunc(e.blocks, func(h explained) bool { return h.Block == b.ID && h.Direction == d }) {
 		return
 	}
+	traffic := TrafficOf(e.view, e.packet, d)
+	traffic.Receiver = e.receiver
 	h := explained{
 		ExplainedBlock: fsm.ExplainedBlock{Block: b.ID, Kind: b.Kind, Direction: d, By: by, Since: b.Since()},
 		effect:         effect{rank: rankIdle}, target: b.Target, only: e.only,
-		match: e.view.Match(&b.Terms, TrafficOf(e.view, e.packet, d)),
+		match: e.view.Match(b, traffic),
 	}
 	if b.State == fsm.BlockPending {
 		h.Started, h.Since = true, b.StartsAt
@@ -65,6 +68,10 @@ func (e *explainer) add(b *fsm.Block, d fsm.Direction, by string) {
 		e.say("private traffic: block " + b.ID + " applies only to public traffic")
 	case h.match == fsm.ProtectedSender:
 		e.say("protected senders pass filter " + b.ID)
+	case h.match == fsm.AllowedByOtherFilter:
+		e.say("filter " + b.ID + " does not name this sender, but another one for this port does")
+	case h.match == fsm.ReplacedByOtherFilter:
+		e.say("for this port, the VM's own filters replace filter " + b.ID)
 	}
 	h.Treats = h.rank != rankIdle
 	e.blocks = append(e.blocks, h)

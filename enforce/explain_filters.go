@@ -12,6 +12,8 @@ func (e *explainer) ofFilters(vm *fsm.VM, addr netip.Addr) {
 	if !e.filtered(vm) {
 		return
 	}
+	e.receiver = vm
+	defer func() { e.receiver = nil }()
 	for _, b := range e.view.FiltersOf(vm) {
 		if !e.local.inForce(b) {
 			continue

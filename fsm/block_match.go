@@ -10,10 +10,15 @@ type Traffic struct {
 	Direction  Direction  // In or Out
 	Protocol   uint8      // 0 if it is not known, which matches no port
 	Port       uint16     // the destination port
+	SourcePort uint16     // 0 if it is not known
 	Sender     netip.Addr // invalid if it is not known
+	Receiver   *VM        // of a packet on its way into a VM; nil if it is not known
 	Private    bool       // see internal/state/addrscope
-	MayBeReply bool       // see enforce/internal/replies
+	Reply      bool       // it answers a packet in the other direction
+	MayBeReply bool       // a new-only block takes it for a reply; see enforce/internal/replies
 }
+
+func (p Traffic) senderPrefix() netip.Prefix { return netip.PrefixFrom(p.Sender, p.Sender.BitLen()) }
 
 // Match says whether a block acts on a packet of its target, or else why it does not.
 type Match uint8
@@ -29,11 +34,15 @@ const (
 	ProtectedSender
 	// DependsOnSender means that the block acts on such packets from some senders, and Traffic names none.
 	DependsOnSender
+	// AllowedByOtherFilter means that another filter of the same target allows the sender on this port.
+	AllowedByOtherFilter
+	// ReplacedByOtherFilter means that the filters of a narrower target say who reaches this port of the receiver.
+	ReplacedByOtherFilter
 )
 
-// Match says whether a block with these terms acts on a packet of its target. Exemptions, and what a node's kernel can do, don't count.
-func (v *View) Match(t *Terms, p Traffic) Match {
-	tr := t.traits()
+// Match says whether a block acts on a packet of its target. Exemptions, and what a node's kernel can do, don't count.
+func (v *View) Match(b *Block, p Traffic) Match {
+	t, tr := &b.Terms, b.traits()
 	switch {
 	case !t.ActsOn(p.Direction):
 		return OtherDirection
@@ -42,29 +51,35 @@ func (v *View) Match(t *Terms, p Traffic) Match {
 	case tr.byPorts && !t.HasPort(p.Protocol, p.Port):
 		return OtherPort
 	}
-	sender := v.matchSender(t, p.Sender)
-	if tr.newOnly && p.MayBeReply && (sender == Matches || sender == DependsOnSender) {
+	if overruled := v.besideOtherFilters(b, p); overruled != Matches {
+		return overruled
+	}
+	sender := v.matchSender(t, p)
+	if sender != Matches && sender != DependsOnSender {
+		return sender
+	}
+	if tr.newOnly && p.MayBeReply || t.IsFilter() && v.passesAsAnswer(t, p) {
 		return PossibleReply
 	}
 	return sender
 }
 
-func (v *View) matchSender(t *Terms, sender netip.Addr) Match {
+func (v *View) matchSender(t *Terms, p Traffic) Match {
 	rule := t.traits().senders
 	if rule == anySender {
 		return Matches
 	}
-	if !sender.IsValid() {
+	if !p.Sender.IsValid() {
 		return DependsOnSender
 	}
-	if named := v.hasSender(t.Senders(), netip.PrefixFrom(sender, sender.BitLen())); named == (rule == otherSenders) {
+	if named := v.hasSender(t.Senders(), p.senderPrefix()); named == (rule == otherSenders) {
 		return OtherSender
 	}
 	protected := v.ProtectedPrefixes()
 	if rule == otherSenders { // otherwise every neighbour could reach the closed ports from a link-local address
-		protected = v.OwnProtectedPrefixes()
+		protected = v.AlwaysAllowedSenders()
 	}
-	if slices.ContainsFunc(protected, func(g ProtectedPrefix) bool { return g.Prefix.Contains(sender) }) {
+	if slices.ContainsFunc(protected, func(g ProtectedPrefix) bool { return g.Prefix.Contains(p.Sender) }) {
 		return ProtectedSender
 	}
 	return Matches

@@ -74,7 +74,7 @@ func (s *state) Filters() iter.Seq[*Block] {
 
 // FiltersOf returns the active and pending filters for a VM, for its account and for all VMs. See also SparedFrom.
 func (s *state) FiltersOf(vm *VM) (blocks []*Block) {
-	for _, t := range []Target{{ToVM: vm.ID}, {ToAccount: vm.Owner}, {AllVMs: true}} {
+	for _, t := range append(FilterTargets(vm), Target{AllVMs: true}) {
 		blocks = slices.AppendSeq(blocks, s.OpenOn(t))
 	}
 	return slices.DeleteFunc(blocks, func(b *Block) bool { return !b.IsFilter() })
@@ -87,11 +87,6 @@ func (s *state) SparedFrom(b *Block, vm *VM) bool {
 	}
 	_, protected := s.protectedSet().vms[vm.ID]
 	return protected || slices.ContainsFunc(s.ExemptionsOf(vm), func(e *Exemption) bool { return e.AppliesTo(b) })
-}
-
-// OwnProtectedPrefixes returns ProtectedPrefixes without the built-in ones. They pass all filters.
-func (v *View) OwnProtectedPrefixes() []ProtectedPrefix {
-	return v.ProtectedPrefixes()[len(BuiltinProtected()):]
 }
 
 // BlocksUsingList returns the active and pending blocks that are on a list, followed by the filters that name it as their senders.

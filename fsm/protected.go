@@ -43,8 +43,9 @@ type protectedSet struct {
 	macs  map[MAC]string
 	vms   map[string]string // notes about the protected VMs, by id
 
-	nodeMACs     map[MAC]string // the part of macs that belongs to nodes and their gateways
-	unassignable protectedIndex // the part of fixed that can't be declared for a VM: all but Node.AssignableGateways
+	chosen       []ProtectedPrefix // the part of list that an admin has protected
+	nodeMACs     map[MAC]string    // the part of macs that belongs to nodes and their gateways
+	unassignable protectedIndex    // the part of fixed that can't be declared for a VM: all but Node.AssignableGateways
 }
 
 // protectedIndex finds protected prefixes.
@@ -67,6 +68,9 @@ func (g *protectedSet) build(s *state) {
 			g.list = append(g.list, ProtectedPrefix{netip.PrefixFrom(a, a.BitLen()), why})
 		}
 	}
+	choose := func(p netip.Prefix, why string) {
+		g.list, g.chosen = append(g.list, ProtectedPrefix{p, why}), append(g.chosen, ProtectedPrefix{p, why})
+	}
 	assignable := make(map[ProtectedPrefix]bool)
 	for n := range table.All(&s.nodes) {
 		if !n.Member() {
@@ -79,7 +83,7 @@ func (g *protectedSet) build(s *state) {
 			assignable[ProtectedPrefix{netip.PrefixFrom(a, a.BitLen()), gateway}] = true
 		}
 		for _, p := range n.Guards {
-			g.list = append(g.list, ProtectedPrefix{p, "guard of node " + n.ID})
+			choose(p, "guard of node "+n.ID)
 		}
 		for _, m := range n.MACs {
 			if _, ok := g.macs[m]; !ok {
@@ -90,7 +94,7 @@ func (g *protectedSet) build(s *state) {
 	g.nodeMACs = maps.Clone(g.macs)
 	for w := range table.All(&s.guards) {
 		if w.VM == "" {
-			g.list = append(g.list, ProtectedPrefix{w.Prefix, whyProtected(w.Note)})
+			choose(w.Prefix, whyProtected(w.Note))
 		} else {
 			g.vms[w.VM] = w.Note
 		}
@@ -106,7 +110,7 @@ func (g *protectedSet) build(s *state) {
 			continue
 		}
 		for _, p := range vm.WithoutReported().AllAddresses() {
-			g.list = append(g.list, ProtectedPrefix{p, "address of guarded VM " + vm.ID})
+			choose(p, "address of guarded VM "+vm.ID)
 		}
 		for _, n := range vm.NICs {
 			if _, ok := g.macs[n.MAC]; !ok && n.MAC != (MAC{}) {

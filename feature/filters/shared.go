@@ -52,7 +52,7 @@ func (l *packedLists) share(s *restrict.State, measures []measure, before restri
 // protectedPrefixes returns the senders that no filter drops.
 func protectedPrefixes(view *fsm.View) fsm.PrefixSet {
 	var all fsm.PrefixSetBuilder
-	for _, g := range view.OwnProtectedPrefixes() {
+	for _, g := range view.ProtectedSenders() {
 		all.Add(g.Prefix)
 	}
 	set, _ := all.Set()

@@ -33,7 +33,7 @@ func closedForAllVMs(v *fsm.View, request fsm.Packet) *fsm.Block {
 		port := fsm.PortRange{Protocol: p.Protocol, First: p.DstPort, Last: p.DstPort}
 		for b := range v.ActiveOn(fsm.Target{AllVMs: true}) {
 			opens := func(x *fsm.Exemption) bool { return x.AppliesTo(b) && x.From.Opens(direction, port) }
-			closes := !b.LimitsRate() && v.Match(&b.Terms, enforce.TrafficOf(v, p, direction)) == fsm.Matches
+			closes := !b.LimitsRate() && v.Match(b, enforce.TrafficOf(v, p, direction)) == fsm.Matches
 			if closes && !slices.ContainsFunc(v.ExemptionsAt(single), opens) {
 				return b
 			}
@@ -84,7 +84,7 @@ func matchIncoming(v *fsm.View, b *fsm.Block, p fsm.Packet) fsm.Match {
 	if i >= 0 && p.DstPort == 0 && !p.Reply {
 		p.Protocol, p.DstPort = b.Ports[i].Protocol, b.Ports[i].First
 	}
-	return v.Match(&b.Terms, enforce.TrafficOf(v, p, fsm.In))
+	return v.Match(b, enforce.TrafficOf(v, p, fsm.In))
 }
 
 // describeFilters returns a text for each of the first filters, and one that counts the rest.
