@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"hash/crc32"
 	"runtime/trace"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -83,11 +84,20 @@ func Checksum(entry *raft.Log) []byte {
 type stable struct {
 	dog   *watchdog
 	inner raft.StableStore
+
+	voteTerm atomic.Uint64 // of a vote whose candidate is still missing, see setVote
 }
 
 var _ raft.StableStore = (*stable)(nil)
 
 func (s *stable) Set(key, val []byte) error {
+	if string(key) == keyVote {
+		return s.setVote(val)
+	}
+	return s.set(key, val)
+}
+
+func (s *stable) set(key, val []byte) error {
 	return s.dog.do("write of "+string(key), 1, func() error { return s.inner.Set(key, val) })
 }
 
@@ -96,6 +106,14 @@ func (s *stable) Get(key []byte) ([]byte, error) {
 }
 
 func (s *stable) SetUint64(key []byte, val uint64) error {
+	if string(key) == keyVoteTerm {
+		s.voteTerm.Store(val)
+		return s.dog.err()
+	}
+	return s.setUint64(key, val)
+}
+
+func (s *stable) setUint64(key []byte, val uint64) error {
 	return s.dog.do("write of "+string(key), 1, func() error { return s.inner.SetUint64(key, val) })
 }
 

@@ -12,7 +12,7 @@ func TestAMissingEntryIsNoFailure(t *testing.T) {
 	dog := newWatchdog("x", time.Second, func(err error) { t.Errorf("Fatal: %v", err) })
 	dog.armed.Store(true)
 	mem := raft.NewInmemStore()
-	log, keys := &logs{dog: dog, inner: mem}, &stable{dog, mem}
+	log, keys := &logs{dog: dog, inner: mem}, &stable{dog: dog, inner: mem}
 	if err := log.GetLog(7, &raft.Log{}); !errors.Is(err, raft.ErrLogNotFound) {
 		t.Errorf("a missing entry: %v", err)
 	}

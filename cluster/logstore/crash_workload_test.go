@@ -17,10 +17,7 @@ import (
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
-const (
-	smallSegment = 8 << 10
-	keyVote      = "LastVoteCand" // raft's own key
-)
+const smallSegment = 8 << 10
 
 func must(t *testing.T, errs ...error) {
 	t.Helper()

@@ -73,7 +73,7 @@ func New(o Options, b Backend) *Store {
 	dog := newWatchdog(o.Dir, o.Stuck, o.Fatal)
 	log := &logs{dog: dog, inner: b.Logs, appended: o.Appended}
 	b.Logs = log
-	b.Stable = &stable{dog, b.Stable}
+	b.Stable = &stable{dog: dog, inner: b.Stable}
 	snaps := newSnapshots(dog, b.Snapshots, o.Logger)
 	b.Snapshots = snaps
 	return &Store{Backend: b, opts: o, dog: dog, log: log, snapshots: snaps}
