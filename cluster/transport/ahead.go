@@ -45,8 +45,8 @@ func (l *AheadLogs) previous(entries []*raft.Log) (term uint64, ok bool) {
 			return 0, false
 		}
 	}
-	if len(l.Transport.led(entries[0].Term)) == 0 {
-		return 0, false // only the leader of a term creates entries of that term, so this node is a follower
+	if term := entries[0].Term; !l.Transport.inTerm(term) || len(l.Transport.led(term)) == 0 {
+		return 0, false // this node is a follower, even if it once led that term
 	}
 	var before raft.Log
 	if l.GetLog(entries[0].Index-1, &before) != nil {

@@ -14,7 +14,7 @@ const (
 	reportAfter = time.Second
 )
 
-// batch returns a request with as many entries of req as fit into one message, after skipping some.
+// batch returns a request with as many entries of req as fit into one message, after skipping some. The caller then checks inTerm.
 func (t *Transport) batch(req *raft.AppendEntriesRequest, skip int) *raft.AppendEntriesRequest {
 	end := skip
 	for size := 0; end < len(req.Entries); end++ {
@@ -30,11 +30,7 @@ func (t *Transport) batch(req *raft.AppendEntriesRequest, skip int) *raft.Append
 	}
 	part.PrevLogEntry, part.PrevLogTerm = req.Entries[skip-1].Index, req.Entries[skip-1].Term
 	if r := t.Raft.Load(); r != nil {
-		// With the old commit index, the follower would believe that it is up to date. The term is read last, because an index that a later
-		// leader has committed may stand for other entries.
-		if commit := r.CommitIndex(); r.CurrentTerm() == req.Term {
-			part.LeaderCommitIndex = commit
-		}
+		part.LeaderCommitIndex = r.CommitIndex() // with the old one, the follower would believe that it is up to date
 	}
 	return &part
 }

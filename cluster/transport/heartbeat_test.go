@@ -42,6 +42,8 @@ func TestALateHeartbeatIsRepeated(t *testing.T) {
 			inner := &delayedTransport{delays: delays}
 			transport := New(inner, members.NewHeard(dir), time.Second)
 			defer transport.Stop()
+			inTerm1, _ := startScripted(t)
+			transport.Raft.Store(inTerm1.Raft)
 			var resp raft.AppendEntriesResponse
 			began := time.Now()
 			err = transport.AppendEntries("n2", "n2", &raft.AppendEntriesRequest{Term: 1}, &resp)

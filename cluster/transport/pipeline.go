@@ -37,6 +37,9 @@ func (t *Transport) AppendEntriesPipeline(id raft.ServerID, target raft.ServerAd
 func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.AppendEntriesResponse) (raft.AppendFuture, error) {
 	for sent := 0; !p.failed.Load(); {
 		part := p.transport.batch(req, sent)
+		if !p.transport.inTerm(part.Term) {
+			return nil, errDeposed
+		}
 		p.transport.note(p.id, p.target, part)
 		sent += len(part.Entries)
 		if sent == len(req.Entries) {

@@ -1,5 +1,5 @@
 // Package transport wraps raft's network transport. It tells followers of a commit at once, keeps a node that may have lost entries from
-// voting, and records what the leader on another node has committed.
+// voting, records what the leader on another node has committed, and keeps raft away from its known safety bugs.
 package transport
 
 import (
@@ -30,6 +30,8 @@ type Transport struct {
 
 	refusing atomic.Pointer[string] // see Refuse
 
+	answered chan raft.RPC // buffered, 1: a heartbeat that raft's main loop has yet to see, see answerHeartbeat
+
 	out  chan raft.RPC
 	done chan struct{}
 	once sync.Once
@@ -55,7 +57,7 @@ type template struct {
 	target raft.ServerAddress
 	header raft.RPCHeader
 	term   uint64
-	commit uint64 // highest LeaderCommitIndex sent in the term
+	commit uint64 // highest provenCommit sent in the term
 
 	progress progress
 }
@@ -71,7 +73,7 @@ var (
 func New(inner raft.Transport, heard *members.Heard, silence time.Duration) *Transport {
 	t := &Transport{
 		Transport: inner, heard: heard, silence: silence, Commits: &LeaderCommits{Unproven: make(chan struct{}, 1)},
-		out: make(chan raft.RPC), done: make(chan struct{}),
+		answered: make(chan raft.RPC, 1), out: make(chan raft.RPC), done: make(chan struct{}),
 		sent: map[raft.ServerID]*template{}, gone: map[raft.ServerID]bool{}, answers: map[raft.ServerID]time.Time{},
 		ahead: map[raft.ServerID]bool{},
 	}
@@ -91,15 +93,21 @@ func (t *Transport) relay() {
 		select {
 		case <-t.done:
 			return
+		case rpc := <-t.answered:
+			t.deliver(rpc)
 		case rpc := <-in:
 			if rpc, ok := t.incoming(rpc); ok {
-				select {
-				case t.out <- rpc:
-				case <-t.done:
-					return
-				}
+				t.deliver(rpc)
 			}
 		}
+	}
+}
+
+// deliver waits until raft's main loop has taken a message, or the Transport is stopped.
+func (t *Transport) deliver(rpc raft.RPC) {
+	select {
+	case t.out <- rpc:
+	case <-t.done:
 	}
 }
 
@@ -125,8 +133,10 @@ func (t *Transport) incoming(rpc raft.RPC) (raft.RPC, bool) {
 			return rpc, false
 		}
 	case *raft.AppendEntriesRequest:
+		limited := *req
+		limited.LeaderCommitIndex = provenCommit(req)
 		answer, ch := rpc.RespChan, make(chan raft.RPCResponse, 1)
-		rpc.RespChan = ch
+		rpc.Command, rpc.RespChan = &limited, ch
 		t.wg.Go(func() {
 			select {
 			case resp := <-ch:
@@ -168,30 +178,6 @@ func (t *Transport) LastContact() time.Time {
 // Consumer implements raft.Transport.
 func (t *Transport) Consumer() <-chan raft.RPC { return t.out }
 
-// SetHeartbeatHandler keeps raft's fast path for heartbeats, which bypasses its main loop.
-func (t *Transport) SetHeartbeatHandler(cb func(raft.RPC)) {
-	t.Transport.SetHeartbeatHandler(func(rpc raft.RPC) {
-		if t.refused(rpc) {
-			return
-		}
-		req, ok := rpc.Command.(*raft.AppendEntriesRequest)
-		if !ok {
-			cb(rpc)
-			return
-		}
-		answer, ch := rpc.RespChan, make(chan raft.RPCResponse, 1)
-		rpc.RespChan = ch
-		cb(rpc) // raft has responded when cb returns, unless raft is shut down
-		select {
-		case resp := <-ch:
-			t.accepted(req, resp)
-			answer <- resp
-		default:
-			answer <- raft.RPCResponse{Error: raft.ErrRaftShutdown}
-		}
-	})
-}
-
 func (t *Transport) note(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -201,7 +187,7 @@ func (t *Transport) note(id raft.ServerID, target raft.ServerAddress, req *raft.
 		t.sent[id] = s
 	}
 	if s.term == req.Term {
-		s.commit = max(s.commit, req.LeaderCommitIndex)
+		s.commit = max(s.commit, provenCommit(req))
 		s.progress.goal = cmp.Or(s.progress.goal, req.LeaderCommitIndex)
 	}
 }
@@ -254,12 +240,15 @@ func (t *Transport) removed(id raft.ServerID) bool {
 // send sends one message, and records the follower's response.
 func (t *Transport) send(id raft.ServerID, target raft.ServerAddress, req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse) error {
-	t.note(id, target, req)
-	deliver := t.Transport.AppendEntries
-	if isHeartbeat(req) {
-		deliver = t.heartbeat
+	if !t.inTerm(req.Term) {
+		return errDeposed
 	}
-	err := deliver(id, target, req, resp)
+	t.note(id, target, req)
+	call := t.Transport.AppendEntries
+	if isHeartbeat(req) {
+		call = t.heartbeat
+	}
+	err := call(id, target, req, resp)
 	if err != nil {
 		err = t.hold(err, id, target, req, resp)
 	}
@@ -308,7 +297,7 @@ func (t *Transport) RequestPreVote(id raft.ServerID, target raft.ServerAddress, 
 func (t *Transport) InstallSnapshot(id raft.ServerID, target raft.ServerAddress, req *raft.InstallSnapshotRequest,
 	resp *raft.InstallSnapshotResponse, data io.Reader) error {
 	if !t.awaitBack(id, req.Term) {
-		return errors.New("leadership ended")
+		return errDeposed
 	}
 	t.Installing.Add(1)
 	defer t.Installing.Add(-1)
