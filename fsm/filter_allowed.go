@@ -11,9 +11,6 @@ const FormatAllowedSendersAddUp = 19
 // FirstReplyPort is the lowest port to which TCP segments with ACK or RST pass a filter's range of ports. Linux connects from there on.
 const FirstReplyPort = 32768
 
-// AllowedSendersAddUp reports whether the fleet's upgrade to FormatAllowedSendersAddUp is final.
-func (v *View) AllowedSendersAddUp() bool { return v.Writes() >= FormatAllowedSendersAddUp }
-
 // FilterTargets returns the targets whose filters apply to a VM, apart from all VMs. For each port, the allowed senders of an earlier
 // target replace those of the later ones. Receivers is the inverse.
 func FilterTargets(vm *VM) []Target {

@@ -34,6 +34,9 @@ func (v *View) Writes() uint32 {
 	return Format
 }
 
+// AllowedSendersAddUp reports whether the fleet's upgrade to FormatAllowedSendersAddUp is final.
+func (v *View) AllowedSendersAddUp() bool { return v.Writes() >= FormatAllowedSendersAddUp }
+
 func (n *Node) reads() uint32 { return max(n.Format, 1) }
 
 // Upgrade describes how far an upgrade of the fleet is.
