@@ -93,17 +93,31 @@ func (a *applier) checkTouched(op AddBlock, b *Block) *Error {
 		b.Forced = op.Force && b.Target.List != "" && !a.before(forceNotRecorded)
 		return nil
 	}
-	limits := a.Settings()
-	if reasons := a.countTouched(b.Target, limits).beyond(b.Target, limits); len(reasons) > 0 {
+	limits, t := a.Settings(), b.Target
+	if list := a.guardedList(b); list != "" {
+		t = Target{List: list}
+	}
+	if reasons := a.countTouched(t, limits).countedFor(b.Target).beyond(t, limits); len(reasons) > 0 {
 		return &Error{CodeTooMany, "target", reasons[0] + "; give confirm_within, and confirm it in that time, or force"}
 	}
 	return nil
 }
 
-// BeyondLimits describes each limit of the settings that a block on the target would exceed. A VM must be given by its id.
-func (v *View) BeyondLimits(t Target) []string {
-	limits := v.Settings()
-	return v.touched(t, limits).beyond(t, limits)
+// BeyondLimits describes each limit of the settings that a new block would exceed. A VM must be given by its id.
+func (v *View) BeyondLimits(op AddBlock) []string {
+	limits, t := v.Settings(), op.Target
+	if list := op.FleetWideList(); list != "" {
+		t = Target{List: list}
+	}
+	return v.touched(t, limits).countedFor(op.Target).beyond(t, limits)
+}
+
+// countedFor leaves out the addresses of a list that is filtered for all VMs, because any country exceeds their limit.
+func (n touches) countedFor(t Target) touches {
+	if t.AllVMs {
+		n.addresses = 0
+	}
+	return n
 }
 
 func (n touches) beyond(t Target, limits Settings) (reasons []string) {

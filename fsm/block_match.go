@@ -38,9 +38,11 @@ const (
 	AllowedByOtherFilter
 	// ReplacedByOtherFilter means that the filters of a narrower target say who reaches this port of the receiver.
 	ReplacedByOtherFilter
+	// ExemptSender means that the sender is one of the filter's SparedSenders.
+	ExemptSender
 )
 
-// Match says whether a block acts on a packet of its target. Exemptions, and what a node's kernel can do, don't count.
+// Match says whether a block acts on a packet of its target. Exemptions of the target, and what a node's kernel can do, don't count.
 func (v *View) Match(b *Block, p Traffic) Match {
 	t, tr := &b.Terms, b.traits()
 	switch {
@@ -57,6 +59,9 @@ func (v *View) Match(b *Block, p Traffic) Match {
 	sender := v.matchSender(t, p)
 	if sender != Matches && sender != DependsOnSender {
 		return sender
+	}
+	if t.IsFilter() && p.Sender.IsValid() && b.Excepts(Target{Prefix: p.senderPrefix()}) {
+		return ExemptSender
 	}
 	if tr.newOnly && p.MayBeReply || t.IsFilter() && v.passesAsAnswer(t, p) {
 		return PossibleReply

@@ -91,24 +91,57 @@ func (v *View) activeFiltersOf(vms []*VM) (filters []*Block) {
 
 // keepingOut returns the active filters that name an address of a subject, and drop its packets to a VM.
 func (v *View) keepingOut(subject Target) (filters []*Block) {
-	addresses := []netip.Prefix{subject.Prefix}
+	var vms []*VM
 	if !subject.Prefix.IsValid() {
-		addresses = nil
-		for vm := range v.vmsIn(subject) {
-			addresses = append(addresses, vm.AllAddresses()...)
-		}
+		vms = slices.Collect(v.vmsIn(subject))
 	}
-	addresses = slices.DeleteFunc(addresses, func(p netip.Prefix) bool {
-		_, protected := v.protectedSet().all.around(p)
-		return protected
-	})
 	for b := range v.Filters() {
-		named := func(p netip.Prefix) bool { return v.hasSender(b.Senders(), p) }
-		if b.State == BlockActive && b.KeepsOutSenders() && slices.ContainsFunc(addresses, named) && v.hasReceiver(b) {
+		if b.State != BlockActive || !b.KeepsOutSenders() {
+			continue
+		}
+		named := subject.Prefix.IsValid() && v.dropsSender(b, subject.Prefix)
+		if (named || slices.ContainsFunc(vms, func(vm *VM) bool { return v.KeepsOutVM(b, vm) })) && v.hasReceiver(b) {
 			filters = append(filters, b)
 		}
 	}
 	return byCreation(filters)
+}
+
+// dropsSender reports whether a filter with From names a part of a prefix that is neither protected nor exempt.
+func (v *View) dropsSender(filter *Block, p netip.Prefix) bool {
+	named := func(part netip.Prefix) bool { return v.hasSender(filter.From, part) }
+	if !named(p) {
+		return false
+	}
+	_, protected := v.protectedSet().all.around(p)
+	return !protected && slices.ContainsFunc(filter.WithoutExceptions(p), named)
+}
+
+// KeepsOutVM reports whether a filter drops the packets of a VM while it is active.
+func (v *View) KeepsOutVM(filter *Block, vm *VM) bool {
+	return slices.ContainsFunc(vm.AllAddresses(), func(p netip.Prefix) bool {
+		return v.dropsSender(filter, p) && v.MayReach(vm, p, filter.Target)
+	})
+}
+
+// MayReach reports whether packets of a VM can arrive at the target of a filter with one of the VM's addresses as their source.
+//
+// The state does not know which VMs share a private network. So a private address reaches the VMs of the same customer, and those on the
+// same node, whose NAT they may share. It does not reach the latter if another VM of that node or of their customer has it too.
+func (v *View) MayReach(vm *VM, address netip.Prefix, to Target) bool {
+	if to.AllVMs || !v.Private(address) {
+		return true
+	}
+	for receiver := range v.vmsIn(to.Receiver()) {
+		nearer := func(other *VM) bool {
+			return other.ID != vm.ID && other.State != VMGone && (other.Node == receiver.Node || other.Owner == receiver.Owner)
+		}
+		sameNode := vm.Node != "" && vm.Node == receiver.Node
+		if receiver.Owner == vm.Owner || sameNode && !slices.ContainsFunc(slices.Collect(v.VMsWithin(address)), nearer) {
+			return true
+		}
+	}
+	return false
 }
 
 func (v *View) hasReceiver(filter *Block) bool {

@@ -117,9 +117,9 @@ func (a *applier) checkUndo(old, b *Block) *Error {
 	if b.Target.AllVMs && a.before(noUndoOnAllVMs) {
 		return conflict("block %s was on all VMs, and its exceptions have ended with it; add it again", b.ID)
 	}
-	if l, known := table.Get(&a.lists, []byte(b.Target.List)); known && l.Revision > old.Index {
+	if l, known := table.Get(&a.lists, []byte(a.guardedList(b))); known && l.Revision > old.Index {
 		// Nothing has checked how much it would block.
-		return conflict("%s has changed since block %s was lifted; block it again", b.Target, b.ID)
+		return conflict("%s has changed since block %s was lifted; block it again", Target{List: l.Name}, b.ID)
 	}
 	for other := range a.OpenOn(b.Target) {
 		if b.IsFilter() && !SameTerms(other.Terms, b.Terms) {

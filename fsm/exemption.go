@@ -30,6 +30,8 @@ type Exemption struct {
 	Holder   *Holder `pb:"12" audit:"holder"`
 	Index    uint64  `pb:"14"` // the log index at which it was last granted to its subject
 	Revision uint64  `pb:"13" audit:"revision"`
+	// PassesFilters lets an address past the filters for all VMs too, if it would pass a block on their list. Older exemptions lack it.
+	PassesFilters bool `pb:"15,since=19" audit:"passes_filters"`
 }
 
 func (e *Exemption) auditName() string { return e.ID }

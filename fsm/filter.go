@@ -89,17 +89,6 @@ func (s *state) SparedFrom(b *Block, vm *VM) bool {
 	return protected || slices.ContainsFunc(s.ExemptionsOf(vm), func(e *Exemption) bool { return e.AppliesTo(b) })
 }
 
-// BlocksUsingList returns the active and pending blocks that are on a list, followed by the filters that name it as their senders.
-func (s *state) BlocksUsingList(name string) []*Block {
-	blocks := slices.Collect(s.OpenOn(Target{List: name}))
-	for b := range s.Filters() {
-		if b.SenderList() == name {
-			blocks = append(blocks, b)
-		}
-	}
-	return blocks
-}
-
 // Receivers iterates over the VMs that an incoming target names. It includes protected VMs, and skips those that are gone.
 func (s *state) Receivers(t Target) iter.Seq[*VM] {
 	return func(yield func(*VM) bool) {
@@ -166,10 +155,11 @@ func (p *Senders) sorted() *Senders {
 	return &Senders{Prefixes: sortedSet(p.Prefixes, comparePrefix), List: p.List}
 }
 
-// checkSenders refuses a filter whose senders are not valid, or for which the fleet has no room.
+// checkSenders refuses a filter whose senders are not valid, or for which the fleet has no room. For any block, it checks the use
+// of a feed.
 func (a *applier) checkSenders(b *Block) *Error {
 	if !b.IsFilter() {
-		return nil
+		return a.checkFeedUse(b)
 	}
 	field := b.sendersField()
 	if b.ExceptFrom != nil && closesTooMuch(b.Ports) {
@@ -192,7 +182,7 @@ func (a *applier) checkSenders(b *Block) *Error {
 		if !known {
 			return &Error{CodeNotFound, field, "there is no list " + quote(name)}
 		}
-		if refused := a.roomForListedSenders(field, name, set); refused != nil {
+		if refused := first(a.checkFeedUse(b), a.roomForListedSenders(field, name, set)); refused != nil {
 			return refused
 		}
 	}
@@ -243,10 +233,12 @@ func (s *state) checkListedSenders(name string, set PrefixSet) *Error {
 	return s.roomForListedSenders("prefixes", name, set)
 }
 
-// appliesToFilter is AppliesTo for a filter. No exemption from a reason, from ports or from rate limits opens such a block.
+// appliesToFilter is AppliesTo for a filter. No customer's exemption from a reason, from ports or from rate limits opens such a block.
 func (e *Exemption) appliesToFilter(b *Block) bool {
 	c := &e.From
 	switch {
+	case e.PassesFilters:
+		return e.passesFilter(b)
 	case c.Block != "":
 		return c.Block == b.originalID()
 	case c.Incident != "":

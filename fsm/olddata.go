@@ -42,6 +42,9 @@ const (
 	exemptionsFollowName
 	appFilesAnnounced
 	historyLimitedByNumber
+	filtersSkipListGuards
+	feedsUsedBothWays
+	noSenderPassesFilters
 
 	oldBehaviourCount
 )
@@ -103,6 +106,12 @@ func oldBehaviourEnds() [oldBehaviourCount]uint8 {
 		appFilesAnnounced: 18,
 		// The change feed and the remembered results had no limit in bytes.
 		historyLimitedByNumber: 18,
+		// The list of a filter for all VMs could have any number of the fleet's VMs, and could change between a lift and its undo.
+		filtersSkipListGuards: 19,
+		// One block could drop the addresses of a feed while another allowed them.
+		feedsUsedBothWays: 19,
+		// No address could be exempt from a filter for all VMs.
+		noSenderPassesFilters: 19,
 	}
 }
 

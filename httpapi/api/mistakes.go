@@ -172,12 +172,7 @@ func (p *MistakeCheck) strands(drops func(some []fsm.Administrator) (fsm.Adminis
 // Strands refuses new content for a list that a block is on, if the content adds an address from which the fleet is administered. Otherwise
 // it returns nil.
 func (f Fleet) Strands(ctx context.Context, v *fsm.View, name string, content fsm.PrefixSet) *fsm.Error {
-	affected := false
-	for range v.OpenOn(fsm.Target{List: name}) {
-		affected = true
-		break
-	}
-	if !affected {
+	if len(v.UseOfList(name).Blocking) == 0 { // a filter cuts nobody off from a node
 		return nil
 	}
 	_, before, _ := v.List(name)

@@ -83,7 +83,7 @@ func (p *MistakeCheck) objections(add fsm.AddBlock) (reasons []string) {
 			reasons = append(reasons, refused.Detail)
 		}
 	}
-	reasons = append(reasons, p.tooWide(target)...)
+	reasons = append(reasons, p.tooWide(fsm.AddBlock{Target: target, Terms: add.Terms})...)
 	for range p.view.Exemptions() {
 		add.Force, add.ConfirmWithin = false, time.Minute // passes the limits, but no exemption
 		if res, _ := p.view.Try(fsm.Command{Actor: p.caller.Actor, Time: p.now, Op: add}); res.Err != nil && res.Err.Code == fsm.CodeNotYet {
@@ -94,19 +94,22 @@ func (p *MistakeCheck) objections(add fsm.AddBlock) (reasons []string) {
 	return reasons
 }
 
-// tooWide returns the objections to what a target includes.
-func (p *MistakeCheck) tooWide(target fsm.Target) []string {
+// tooWide returns the objections to what a block includes.
+func (p *MistakeCheck) tooWide(add fsm.AddBlock) []string {
+	target, list := add.Target, fsm.Target{List: add.FleetWideList()}
 	if reasons, known := p.wideLists[target.List]; known {
 		return reasons
 	}
-	reasons := p.view.BeyondLimits(target)
+	reasons := p.view.BeyondLimits(add)
 	if shared := p.sharedPrefix(target.Prefix); shared != "" {
 		reasons = append(reasons, shared)
 	}
-	if _, content, isList := p.view.List(target.List); isList {
+	if _, content, isList := p.view.List(list.List); isList {
 		if living := p.view.LivingIn(fsm.PrefixSet{}, content); living != "" {
-			reasons = append(reasons, fmt.Sprintf("%s has %s", target, living))
+			reasons = append(reasons, fmt.Sprintf("%s has %s", list, living))
 		}
+	}
+	if target.List != "" {
 		p.wideLists[target.List] = reasons
 	}
 	return reasons
