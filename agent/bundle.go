@@ -25,6 +25,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/node/fanout"
 	"github.com/palisade/palisade/internal/util/logs"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 const (
@@ -54,7 +55,7 @@ type bundleFile struct {
 	make func(ctx context.Context, w io.Writer) error
 }
 
-func (b *bundler) files(traced time.Duration) []bundleFile {
+func (b *bundler) files(traced, profiled time.Duration) []bundleFile {
 	files := []bundleFile{
 		{"about.json", false, b.about},
 		{"status.json", false, b.status},
@@ -72,7 +73,19 @@ func (b *bundler) files(traced time.Duration) []bundleFile {
 	if traced > 0 {
 		files = append(files, bundleFile{"trace.out", true, func(ctx context.Context, w io.Writer) error { return traceFor(ctx, w, traced) }})
 	}
-	return files
+	// The profile comes last, so that it shows neither the cost of tracing nor that of the other parts.
+	return append(files, bundleFile{"cpu.pb.gz", true, func(ctx context.Context, w io.Writer) error { return profileFor(ctx, w, profiled) }})
+}
+
+// profileFor writes a CPU profile of this process that covers the given time. The runtime puts the names of functions into it, so it can
+// be read without the program, also that of a stripped one.
+func profileFor(ctx context.Context, w io.Writer, span time.Duration) error {
+	if err := pprof.StartCPUProfile(w); err != nil {
+		return err
+	}
+	defer pprof.StopCPUProfile()
+	loop.Sleep(ctx, span)
+	return ctx.Err()
 }
 
 // traceFor writes an execution trace of this process that covers the given time. The trace shows the steps of each block as log events of
@@ -82,18 +95,14 @@ func traceFor(ctx context.Context, w io.Writer, span time.Duration) error {
 		return err
 	}
 	defer trace.Stop()
-	select {
-	case <-time.After(span):
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
+	loop.Sleep(ctx, span)
+	return ctx.Err()
 }
 
-// Write writes a bundle, with an execution trace of the given length unless that is 0. A part that fails is replaced by the error. The
-// returned error is that of the writer.
-func (b *bundler) Write(ctx context.Context, w io.Writer, traced time.Duration) error {
-	return b.write(ctx, w, b.files(traced))
+// Write writes a bundle, with an execution trace and a CPU profile of the given lengths. There is no trace if traced is 0. A part that
+// fails is replaced by the error. The returned error is that of the writer.
+func (b *bundler) Write(ctx context.Context, w io.Writer, traced, profiled time.Duration) error {
+	return b.write(ctx, w, b.files(traced, profiled))
 }
 
 func (b *bundler) write(ctx context.Context, w io.Writer, files []bundleFile) error {

@@ -5,6 +5,7 @@ import (
 	"bytes"
 	"compress/gzip"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"io"
 	"log/slog"
@@ -94,6 +95,40 @@ func TestATraceNamesTheStepsOfABlock(t *testing.T) {
 	if !slices.Contains(steps, "compiled") || !slices.Contains(steps, "in the kernel") {
 		t.Errorf("the trace has the steps %q", steps)
 	}
+}
+
+// TestTheProfileOfABundleNamesFunctions keeps a processor busy until a profile has caught it at that.
+func TestTheProfileOfABundleNamesFunctions(t *testing.T) {
+	files := (&bundler{}).files(0, 100*time.Millisecond)
+	profile := files[len(files)-1]
+	if profile.name != "cpu.pb.gz" || !profile.raw {
+		t.Fatalf("the last part is %q", profile.name)
+	}
+	// A request that is given up must not keep the profiler, which a process has only once.
+	ended, cancel := context.WithCancel(t.Context())
+	cancel()
+	if err := profileFor(ended, io.Discard, time.Hour); !errors.Is(err, context.Canceled) {
+		t.Fatalf("after the request has ended: %v", err)
+	}
+	for range 100 {
+		var out bytes.Buffer
+		made := make(chan error, 1)
+		go func() { made <- profile.make(t.Context(), &out) }()
+		for len(made) == 0 {
+			sha256.Sum256(make([]byte, 1<<10))
+		}
+		if err := <-made; err != nil {
+			t.Fatal(err)
+		}
+		z, err := gzip.NewReader(&out)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if text, err := io.ReadAll(z); err == nil && bytes.Contains(text, []byte("agent."+t.Name())) {
+			return
+		}
+	}
+	t.Error("no profile names the busy function")
 }
 
 // TestABundleIsBounded: a part that is too large is cut off, a part that fails is replaced by its error, and secrets are removed from text.

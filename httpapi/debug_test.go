@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net/http/httptest"
 	"sync/atomic"
@@ -24,7 +25,7 @@ func TestDebugBundle(t *testing.T) {
 	var making, peak atomic.Int64
 	var fail atomic.Bool
 	s := newServer(t, f, func(o *api.Options) {
-		o.DebugBundle = func(_ context.Context, w io.Writer, _ time.Duration) error {
+		o.DebugBundle = func(_ context.Context, w io.Writer, _, _ time.Duration) error {
 			peak.Store(max(peak.Load(), making.Add(1)))
 			defer making.Add(-1)
 			if _, err := w.Write(bytes.Repeat([]byte("bundle"), 10_000)); err != nil {
@@ -67,5 +68,33 @@ func TestDebugBundle(t *testing.T) {
 	fail.Store(false)
 	if err := api.DebugBundle(t.Context(), io.Discard); err != nil {
 		t.Errorf("after a failure: %v", err)
+	}
+}
+
+func TestTheTimesOfABundleAreBounded(t *testing.T) {
+	s := newServer(t, newFleet(t), func(o *api.Options) {
+		o.DebugBundle = func(_ context.Context, w io.Writer, traced, profiled time.Duration) error {
+			_, err := fmt.Fprint(w, traced, profiled)
+			return err
+		}
+	})
+	web := httptest.NewServer(s.Handler())
+	defer web.Close()
+	api, err := client.New(client.Options{URL: web.URL, Token: adminToken})
+	if err != nil {
+		t.Fatal(err)
+	}
+	for o, want := range map[client.DebugOptions]string{
+		{}:                          "0s 2s",
+		{Profile: time.Millisecond}: "0s 1s",
+		{Trace: 5 * time.Second, Profile: 30 * time.Second}: "5s 30s",
+		{Profile: 31 * time.Second}:                         "",
+		{Profile: -time.Minute}:                             "",
+		{Trace: 31 * time.Second}:                           "",
+	} {
+		var got bytes.Buffer
+		if err := api.DebugBundleWith(t.Context(), &got, o); got.String() != want || (err != nil) != (want == "") {
+			t.Errorf("%+v: %q, %v; want %q", o, &got, err, want)
+		}
 	}
 }

@@ -19,7 +19,7 @@ func downloadPaths() []string {
 
 func withDownloads(o *api.Options) {
 	o.Backups = &scriptedBackups{text: "backup"}
-	o.DebugBundle = func(context.Context, io.Writer, time.Duration) error { return nil }
+	o.DebugBundle = func(context.Context, io.Writer, time.Duration, time.Duration) error { return nil }
 }
 
 // asRoot sends a request without a body to the Unix socket, and returns the status of the response.

@@ -131,7 +131,7 @@ func TestSlowSecretsAreNowhere(t *testing.T) {
 	}
 	files := unpack(t, bundle)
 	for _, name := range []string{"about.json", "status.json", "peers.json", "raft.json", "config.toml", "metrics.txt", "log.txt",
-		"kernel.json", "ruleset-blocks.txt", "ruleset-lists.txt", "goroutines.txt", "heap.pb.gz"} {
+		"kernel.json", "ruleset-blocks.txt", "ruleset-lists.txt", "goroutines.txt", "heap.pb.gz", "cpu.pb.gz"} {
 		if len(files[name]) < 20 {
 			t.Errorf("the bundle's %s has %d bytes: %s", name, len(files[name]), files[name+".error"])
 		}

@@ -246,7 +246,7 @@ func (w *untilLast) Write(b []byte) (int, error) {
 // exactly those fields of an admin's answer that its reader may read.
 func TestWhoReadsWhat(t *testing.T) {
 	f, tokens := walkedFleet(t)
-	bundle := func(_ context.Context, w io.Writer, _ time.Duration) error {
+	bundle := func(_ context.Context, w io.Writer, _, _ time.Duration) error {
 		_, err := io.WriteString(w, operatorsOnly)
 		return err
 	}

@@ -23,9 +23,9 @@ type Options struct {
 	Backups Backups // none, if nil
 	// HandOver has a node that is to be retired give its durable files to other nodes. It may be nil.
 	HandOver func(ctx context.Context, node string) error
-	// DebugBundle writes a debug bundle: a gzipped tar without secrets. It includes an execution trace that lasts for traced, unless
-	// traced is 0. If DebugBundle is nil, the API has no debug bundles.
-	DebugBundle func(ctx context.Context, w io.Writer, traced time.Duration) error
+	// DebugBundle writes a debug bundle: a gzipped tar without secrets. It includes a CPU profile that lasts for profiled, and an
+	// execution trace that lasts for traced, unless traced is 0. If DebugBundle is nil, the API has no debug bundles.
+	DebugBundle func(ctx context.Context, w io.Writer, traced, profiled time.Duration) error
 	// LibvirtHook answers libvirt's hook: whether a guest may migrate to this node. It takes no longer than the node's configuration allows.
 	// nil admits all guests.
 	LibvirtHook func(ctx context.Context, call wire.LibvirtHook) wire.LibvirtAnswer

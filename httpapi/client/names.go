@@ -408,13 +408,30 @@ func (c *Client) ExportAudit(ctx context.Context, first, last uint64, w io.Write
 
 // DebugBundle writes a node's debug bundle, a gzipped tar, to w. After an error, w has only a part of it.
 func (c *Client) DebugBundle(ctx context.Context, w io.Writer) error {
-	return c.download(ctx, "/v1/debug/bundle", nil, w)
+	return c.DebugBundleWith(ctx, w, DebugOptions{})
 }
 
 // DebugBundleTraced writes a debug bundle to w, as DebugBundle does, with an execution trace of the agent. span is the length of the trace,
 // at most 30 seconds.
 func (c *Client) DebugBundleTraced(ctx context.Context, w io.Writer, span time.Duration) error {
-	return c.download(ctx, "/v1/debug/bundle", url.Values{"trace": {strconv.Itoa(int((span + time.Second - 1) / time.Second))}}, w)
+	return c.DebugBundleWith(ctx, w, DebugOptions{Trace: span})
+}
+
+// DebugOptions says how long the agent records itself for a debug bundle. Each time is rounded up to seconds, and is at most 30 seconds.
+type DebugOptions struct {
+	Trace   time.Duration // of an execution trace; none if 0
+	Profile time.Duration // of the CPU profile; the server's default (2 s) if 0
+}
+
+// DebugBundleWith writes a debug bundle to w, as DebugBundle does, with options.
+func (c *Client) DebugBundleWith(ctx context.Context, w io.Writer, o DebugOptions) error {
+	q := url.Values{}
+	for name, span := range map[string]time.Duration{"trace": o.Trace, "profile": o.Profile} {
+		if span != 0 {
+			q.Set(name, strconv.Itoa(int((span+time.Second-1)/time.Second)))
+		}
+	}
+	return c.download(ctx, "/v1/debug/bundle", q, w)
 }
 
 // Backup writes a backup of the node's state to w, encrypted for age recipients. It is not retried: after an error, w has no usable backup.

@@ -69,17 +69,19 @@ func (p *patient) Write(b []byte) (int, error) {
 	return p.Writer.Write(b)
 }
 
-// debugBundleTime is how long making and sending a bundle may take.
+// debugBundleTime is how long making and sending a bundle may take, besides its CPU profile.
 const debugBundleTime = time.Minute
 
 type debugBundleInput struct {
 	Trace int `query:"trace" minimum:"0" maximum:"30" doc:"Length in seconds of an execution trace of the agent to add. The response comes after that time"`
+
+	Profile int `query:"profile" minimum:"1" maximum:"30" default:"2" doc:"Length in seconds of the CPU profile. It is taken after the trace"`
 }
 
 func (s *Resource) debugBundleRoute() api.Route {
 	return api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/debug/bundle", ID: "debug-bundle", Scope: fsm.ScopeAdmin,
 		Summary: "Make a bundle with data for troubleshooting",
-		Description: "A gzipped tar with data about this node: status, config, metrics, recent log, goroutines, heap, rules. " +
+		Description: "A gzipped tar with data about this node: status, config, metrics, recent log, goroutines, heap, CPU profile, rules. " +
 			"It has the names and addresses of VMs and nodes, but no secrets."},
 		s.beginDebugBundle, api.LongAnswer, api.Answers(api.Body{Description: "The bundle", Types: map[string]any{"application/gzip": nil}}))
 }
@@ -99,18 +101,18 @@ func (s *Resource) beginDebugBundle(ctx context.Context, in *debugBundleInput) (
 	}
 	return api.AnswerWith(func(w http.ResponseWriter, _ *http.Request) {
 		defer func() { <-s.bundling }()
-		s.debugBundle(ctx, w, time.Duration(in.Trace)*time.Second)
+		s.debugBundle(ctx, w, time.Duration(in.Trace)*time.Second, time.Duration(in.Profile)*time.Second)
 	}), nil
 }
 
-func (s *Resource) debugBundle(ctx context.Context, w http.ResponseWriter, traced time.Duration) {
-	ctx, cancel := context.WithTimeout(ctx, debugBundleTime)
+func (s *Resource) debugBundle(ctx context.Context, w http.ResponseWriter, traced, profiled time.Duration) {
+	ctx, cancel := context.WithTimeout(ctx, debugBundleTime+profiled)
 	defer cancel()
 	// This fails only in tests, whose httptest.ResponseRecorder has no deadlines.
-	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(debugBundleTime))
+	_ = http.NewResponseController(w).SetWriteDeadline(time.Now().Add(debugBundleTime + profiled))
 	w.Header().Set("Content-Type", "application/gzip")
 	w.Header().Set("Content-Disposition", `attachment; filename="palisade-debug.tar.gz"`)
-	if err := s.Opts.DebugBundle(ctx, w, traced); err != nil {
+	if err := s.Opts.DebugBundle(ctx, w, traced, profiled); err != nil {
 		s.Log.Error("the debug bundle was cut off", "err", err)
 		panic(http.ErrAbortHandler) //nolint:forbidigo // net/http's own way to cut it, and the middleware passes it on
 	}

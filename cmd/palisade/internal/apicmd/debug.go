@@ -20,14 +20,18 @@ type DebugCmd struct {
 
 // DebugBundleCmd writes a debug bundle.
 type DebugBundleCmd struct {
-	Trace time.Duration `placeholder:"TIME" help:"Add an execution trace of the agent of this length, up to 30s, for developers."`
-	Out   string        `placeholder:"FILE" positional:"" help:"File to write, which must not exist; else palisade-debug-TIME.tar.gz in this directory."`
+	Profile time.Duration `placeholder:"TIME" help:"Length of the CPU profile of the agent, up to 30s; else 2s."`
+	Trace   time.Duration `placeholder:"TIME" help:"Add an execution trace of the agent of this length, up to 30s, for developers."`
+	Out     string        `placeholder:"FILE" positional:"" help:"File to write, which must not exist; else palisade-debug-TIME.tar.gz in this directory."`
 }
 
 // Run implements the command.
 func (c *DebugBundleCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) (err error) {
 	if c.Trace < 0 || c.Trace > 30*time.Second {
 		return cli.Usagef("--trace: %v; up to 30s are possible", c.Trace)
+	}
+	if c.Profile < 0 || c.Profile > 30*time.Second {
+		return cli.Usagef("--profile: %v; up to 30s are possible", c.Profile)
 	}
 	if c.Out == "" {
 		c.Out = "palisade-debug-" + time.Now().UTC().Format("20060102-150405") + ".tar.gz"
@@ -44,7 +48,7 @@ func (c *DebugBundleCmd) Run(ctx context.Context, t console.Terminal, api *clien
 			err = errors.Join(err, os.Remove(c.Out))
 		}
 	}()
-	if err := errors.Join(api.DebugBundleTraced(ctx, f, c.Trace), f.Close()); err != nil {
+	if err := errors.Join(api.DebugBundleWith(ctx, f, client.DebugOptions{Trace: c.Trace, Profile: c.Profile}), f.Close()); err != nil {
 		return err
 	}
 	st, err := os.Stat(c.Out)

@@ -178,12 +178,13 @@ loaded its rules, it changes nothing, so running it again does no harm.
 Example:
 
     palisade boot`,
-		"debug bundle": `The bundle is a gzipped tar: status, problems and peers, config, metrics, the newest lines of the log, goroutines, heap, and the rules in the kernel. It has the names and addresses of nodes and VMs, but no tokens, keys, passwords or queries of URLs.
+		"debug bundle": `The bundle is a gzipped tar: status, problems and peers, config, metrics, the newest lines of the log, goroutines, heap, a CPU profile, and the rules in the kernel. It has the names and addresses of nodes and VMs, but no tokens, keys, passwords or queries of URLs.
 
 Examples:
 
     palisade debug bundle
     palisade debug bundle --out /tmp/node-1.tar.gz
+    palisade debug bundle --profile 30s
     palisade debug bundle --trace 5s`,
 		"hook libvirt": `The package installs a script in /etc/libvirt/hooks/qemu.d/ that does the same with a smaller program, which starts faster. For "migrate begin", the command sends the domain's XML from standard input to the agent, and exits with 0 if the VM may migrate to this node. With 1, libvirt refuses the migration, and the VM keeps running where it is. For "prepare begin", it tells the agent which VM is about to start, and waits for half a second at most. For "start begin", it gives the VM's taps their saved blocks if the agent is down. For all other operations it exits with 0 at once. If the agent does not answer within hook_timeout, a fleet's member refuses the migration, unless [inventory.libvirt] in the config file has hook_strict = false. The command prints nothing to standard output, because libvirt would take that for the domain's new XML.
 
