@@ -89,8 +89,8 @@ func (p *pager) listen(ctx context.Context) []net.Listener {
 	return listeners
 }
 
-// show opens the port, or closes it. The enforcer calls it before the kernel sends visitors here, and after the kernel has stopped doing
-// so. Visitors who connect before Run has started wait until Run serves them.
+// show opens the port, or closes it. The enforcer calls it when the kernel begins to send visitors here, and after the kernel has stopped
+// doing so. Visitors who connect before Run has started wait until Run serves them.
 func (p *pager) show(ctx context.Context, wanted bool) {
 	p.portMu.Lock()
 	defer p.portMu.Unlock()

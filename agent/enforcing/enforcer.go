@@ -44,13 +44,13 @@ type Enforcer struct {
 	lookCh   chan struct{} // signals that the kernel is to be checked at once
 	log      *slog.Logger
 	kernel   Kernel
-	freed    func([]fsm.MAC)             // called with MAC addresses that are no longer blocked; must not block; may be nil
-	lists    *Lists                      // receives changes of local; may be nil
-	loose    func() map[string]error     // returns the interfaces on which blocks can't be enforced
-	passive  func() string               // see Options.Passive
-	watchers []func(enforce.Local)       // receive changes of local
-	showPage func(context.Context, bool) // see Options.ShowPage
-	answers  func(bool)                  // see Options.Answering
+	freed    func([]fsm.MAC)         // called with MAC addresses that are no longer blocked; must not block; may be nil
+	lists    *Lists                  // receives changes of local; may be nil
+	loose    func() map[string]error // returns the interfaces on which blocks can't be enforced
+	passive  func() string           // see Options.Passive
+	watchers []func(enforce.Local)   // receive changes of local
+	page     *pageSwitch             // opens and closes the page of redirects
+	answers  func(bool)              // see Options.Answering
 	// reconcilers keep the tables of features equal to the state. All are added before the agent starts.
 	reconcilers []*reconciler
 	registry    prometheus.Registerer // for their metrics
@@ -67,9 +67,10 @@ type Enforcer struct {
 
 	nicIndex atomic.Pointer[nicIndex] // see indexOf
 
-	localOrder sync.Mutex // held by SetLocal and OnLocal, so that all watchers receive changes of local in the same order
-	standing              // its mu guards all fields below
-	begun      bool       // see Begin
+	sending    sync.RWMutex // read-locked by UnlessBlocked; taken before mu
+	localOrder sync.Mutex   // held by SetLocal and OnLocal, so that all watchers receive changes of local in the same order
+	standing                // its mu guards all fields below
+	begun      bool         // see Begin
 	compiler   *enforce.Compiler
 	local      enforce.Local
 	compiled   enforce.Local // the value of local that the compiler received last
@@ -125,8 +126,8 @@ type Options struct {
 	ProxmoxPrefix string
 	// Answering is told before each change of the kernel whether the node will answer for blocked targets. It must not block, and may be nil.
 	Answering func(bool)
-	// ShowPage is called with true before a change of the kernel if it will send visitors to this node's page, and with false after a
-	// change if it sends none. It may be nil.
+	// ShowPage is called with true once the kernel is to send visitors to this node's page, and with false once it sends none. It may be
+	// slow: only the receipts of redirects wait for it. It may be nil.
 	ShowPage func(ctx context.Context, wanted bool)
 	// Passive returns why the tables are dormant, "" if they are not. It may be nil.
 	Passive func() string
@@ -170,7 +171,7 @@ func New(o Options) *Enforcer {
 				Buckets: []float64{.001, .002, .003, .005, .01, .02, .05, .1, .2, .5, 1, 2, 5, 10, 60, 600},
 			}),
 		},
-		drift: watchdog.NewDrift(o.Registry, "blocks"), loose: o.Loose, clock: o.Now, showPage: o.ShowPage, answers: o.Answering,
+		drift: watchdog.NewDrift(o.Registry, "blocks"), loose: o.Loose, clock: o.Now, page: newPageSwitch(o.ShowPage), answers: o.Answering,
 	}
 	e.urgent = true
 	if e.passive = o.Passive; e.passive == nil {
@@ -178,9 +179,6 @@ func New(o Options) *Enforcer {
 	}
 	if e.loose == nil {
 		e.loose = func() map[string]error { return nil }
-	}
-	if e.showPage == nil {
-		e.showPage = func(context.Context, bool) {}
 	}
 	if e.clock == nil {
 		e.clock = time.Now

@@ -112,18 +112,33 @@ func (e *Enforcer) needed(vm string, nics []fsm.NIC) ([]enforce.Element, bool) {
 	return e.compiler.Needed(vm, nics)
 }
 
-// UnlessBlocked calls f unless the address is blocked, or the tap of a NIC with that address. Until f has returned, the enforcer can't
-// compile new elements. So a new block of the address is only reported as in force after f.
+// UnlessBlocked calls f unless the address is blocked, or the tap of a NIC with that address. A new block of an address or a tap reaches
+// the kernel meanwhile, but is only reported as in force after f. So f must not wait for anything.
 func (e *Enforcer) UnlessBlocked(mac fsm.MAC, f func() error) error {
-	e.mu.Lock()
-	defer e.mu.Unlock()
-	if e.compiler.Contains(enforce.Element{MAC: mac}) {
-		return nil
-	}
-	for _, nics := range e.local.NICs.All() {
-		if slices.ContainsFunc(nics, func(n fsm.NIC) bool { return n.MAC == mac && e.compiler.Contains(enforce.Element{Tap: n.Tap}) }) {
-			return nil
+	var taps []string
+	for _, nics := range e.Guests() {
+		for _, n := range nics {
+			if n.MAC == mac {
+				taps = append(taps, n.Tap)
+			}
 		}
 	}
+	e.sending.RLock()
+	defer e.sending.RUnlock()
+	e.mu.Lock()
+	blocked := e.compiler.Contains(enforce.Element{MAC: mac}) ||
+		slices.ContainsFunc(taps, func(tap string) bool { return e.compiler.Contains(enforce.Element{Tap: tap}) })
+	e.mu.Unlock()
+	if blocked {
+		return nil
+	}
 	return f()
+}
+
+// awaitSending waits for the calls of UnlessBlocked that began too early to know of these new elements.
+func (e *Enforcer) awaitSending(added []enforce.Element) {
+	if slices.ContainsFunc(added, func(el enforce.Element) bool { return el.Tap != "" || el.MAC != fsm.MAC{} }) {
+		e.sending.Lock()
+		defer e.sending.Unlock()
+	}
 }

@@ -36,6 +36,7 @@ func (e *Enforcer) Run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	var wg sync.WaitGroup
 	wg.Go(func() { e.watch(ctx) }) // in a goroutine of its own, because no block may wait for a check of many elements
+	wg.Go(func() { e.page.run(ctx) })
 	wg.Go(func() { e.times.keep(ctx, e.timesToSave) })
 	p := pending{want: map[enforce.Element]bool{}, unknown: unknownElements{}, leftover: e.adopted.Elements, floor: e.adopted.Index}
 	e.adopted.Elements = nil

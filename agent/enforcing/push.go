@@ -72,15 +72,16 @@ func (e *Enforcer) push(ctx context.Context, p *pending) error {
 		e.answers(answering)
 	}
 	if visited {
-		e.showPage(ctx, true)
+		e.page.set(true)
 	}
 	if err := e.kernel.Apply(ctx, d); err != nil {
 		return err
 	}
 	trace.Log(ctx, "block", "in the kernel")
 	if !visited {
-		e.showPage(ctx, false)
+		e.page.set(false)
 	}
+	e.awaitSending(d.Add)
 	p.want = postponed // a new map: the old one keeps the size of the largest change, and each push would walk through all of it
 	e.tellFreed(d.Remove)
 	if !p.caughtUp {

@@ -19,6 +19,7 @@ func (e *Enforcer) Report(ctx context.Context, q fsm.Query) fsm.Report {
 			_ = e.lists.WaitEnforced(ctx, q.WaitIndex)
 		}
 		e.awaitFeatures(ctx, q)
+		e.awaitPage(ctx, q.Blocks)
 	}
 	view := e.store.View()
 	rep := fsm.Report{At: time.Now(), Applied: view.Index(), Hash: view.Hash()}

@@ -25,12 +25,15 @@ type Announcer struct {
 	node    string
 	view    func() *fsm.View
 	kernel  Kernel
-	forward func(tap string, mac fsm.MAC) error // announce, except in tests
+	forward func(tap string, mac fsm.MAC, ifDue condition) error // announce, except in tests
 
 	wake  chan struct{}
 	mu    sync.Mutex // guards below
 	freed []fsm.MAC
 }
+
+// condition calls a function unless that is no longer wanted.
+type condition func(func() error) error
 
 // NewAnnouncer creates the announcer of a node, which does nothing before Run.
 func NewAnnouncer(log *slog.Logger, node string, view func() *fsm.View, k Kernel) *Announcer {
@@ -75,20 +78,12 @@ func (a *Announcer) rounds(ctx context.Context, macs map[fsm.MAC]struct{}) {
 		if !loop.Sleep(ctx, pause) {
 			return
 		}
-		view := a.view()
-		protected := view.ProtectedMACs()
 		for vm, nics := range a.kernel.Guests() {
 			for _, n := range nics {
-				if _, freed := macs[n.MAC]; !freed || n.Tap == "" {
+				if _, freed := macs[n.MAC]; !freed || n.Tap == "" || ctx.Err() != nil {
 					continue
 				}
-				// A migrating guest announces itself at its destination. A late announcement by the node that it leaves would misdirect its
-				// traffic. An announcement for a guest that uses the address of a node or of a protected VM would misdirect theirs.
-				known, ok := view.VM(vm)
-				if _, foreign := protected[n.MAC]; !ok || known.State != fsm.VMRunning || known.Node != a.node || foreign {
-					continue
-				}
-				if err := a.kernel.UnlessBlocked(n.MAC, func() error { return a.forward(n.Tap, n.MAC) }); err != nil {
+				if err := a.once(vm, n); err != nil {
 					a.log.Warn("can't announce a VM to the bridges; they learn its port when it sends something", "tap", n.Tap,
 						"mac", n.MAC, "err", err)
 				}
@@ -97,10 +92,30 @@ func (a *Announcer) rounds(ctx context.Context, macs map[fsm.MAC]struct{}) {
 	}
 }
 
+// once announces a NIC, if its VM runs here and it is not blocked. It checks that twice, because announce can wait many seconds for the
+// kernel's lock on interfaces. No block waits with it.
+func (a *Announcer) once(vm string, n fsm.NIC) error {
+	ifDue := func(f func() error) error {
+		// A migrating guest announces itself at its destination. A late announcement by the node that it leaves would misdirect its
+		// traffic. An announcement for a guest that uses the address of a node or of a protected VM would misdirect theirs.
+		view := a.view()
+		known, ok := view.VM(vm)
+		if _, foreign := view.ProtectedMACs()[n.MAC]; !ok || known.State != fsm.VMRunning || known.Node != a.node || foreign {
+			return nil
+		}
+		return a.kernel.UnlessBlocked(n.MAC, f)
+	}
+	due := false
+	if err := ifDue(func() error { due = true; return nil }); err != nil || !due {
+		return err
+	}
+	return a.forward(n.Tap, n.MAC, ifDue)
+}
+
 // announce makes the bridge of a tap forward frames for the address to the tap. Then it broadcasts a RARP request from the bridge, as QEMU
 // does at the end of a migration: from its source address, all other bridges and switches learn to forward such frames to this node. Taps
-// without a Linux bridge (routed, Open vSwitch) are left alone.
-func announce(tap string, mac fsm.MAC) error {
+// without a Linux bridge (routed, Open vSwitch) are left alone. The request is sent through ifDue.
+func announce(tap string, mac fsm.MAC, ifDue condition) error {
 	port, err := netlink.LinkByName(tap)
 	if err != nil {
 		return fmt.Errorf("find interface %s: %w", tap, err)
@@ -121,7 +136,9 @@ func announce(tap string, mac fsm.MAC) error {
 	}); err != nil {
 		return fmt.Errorf("forward %v to %s: %w", mac, tap, err)
 	}
-	return packetsock.Send(master, rarp(mac))
+	return packetsock.WithSender(master, func(send func([]byte) error) error {
+		return ifDue(func() error { return send(rarp(mac)) })
+	})
 }
 
 // rarp is a reverse ARP request of a host for itself (RFC 903), padded to the minimum length of a frame.

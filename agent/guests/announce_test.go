@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -27,6 +28,7 @@ import (
 type speech struct {
 	*bench
 	began     time.Time
+	lockWait  atomic.Int64 // how long each announcement waits for the kernel's lock on interfaces
 	mu        sync.Mutex
 	announced []string // interface, and time since began
 }
@@ -39,14 +41,17 @@ func newSpeech(t *testing.T) (s *speech, block *fsm.Block) {
 	var a *Announcer
 	s = &speech{bench: newBench(t, func(o *enforcing.Options) { o.Freed = func(macs []fsm.MAC) { a.Freed(macs) } })}
 	a = NewAnnouncer(slog.New(slog.DiscardHandler), "n1", s.store.View, s.enforcer)
-	a.forward = func(tap string, mac fsm.MAC) error {
-		if s.kernel.Has(enforce.Element{MAC: mac}) {
-			t.Errorf("announced %v while the kernel drops it", mac)
-		}
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.announced = append(s.announced, fmt.Sprintf("%s %v", tap, time.Since(s.began)))
-		return nil
+	a.forward = func(tap string, mac fsm.MAC, ifDue condition) error {
+		time.Sleep(time.Duration(s.lockWait.Load()))
+		return ifDue(func() error {
+			if s.kernel.Has(enforce.Element{MAC: mac}) {
+				t.Errorf("announced %v while the kernel drops it", mac)
+			}
+			s.mu.Lock()
+			defer s.mu.Unlock()
+			s.announced = append(s.announced, fmt.Sprintf("%s %v", tap, time.Since(s.began)))
+			return nil
+		})
 	}
 	s.run()
 	done := make(chan error, 1)
@@ -95,6 +100,22 @@ func TestALiftedGuestIsAnnounced(t *testing.T) {
 			time.Sleep(50 * time.Millisecond)
 			s.block()
 		}, always[:1]},
+		"but not if it is blocked while the announcement waits for interfaces": {func(s *speech, b *fsm.Block) {
+			s.lockWait.Store(int64(5 * time.Second))
+			s.lift(b)
+			synctest.Wait()
+			again := s.block()
+			synctest.Wait()
+			if enforced, _ := s.enforcer.Standing(); enforced < again.Index || !s.kernel.Has(enforce.Element{MAC: guestMAC}) {
+				s.t.Error("the block waits for the announcement")
+			}
+		}, nil},
+		"but not if it leaves while the announcement waits for interfaces": {func(s *speech, b *fsm.Block) {
+			s.lockWait.Store(int64(5 * time.Second))
+			s.lift(b)
+			synctest.Wait()
+			s.observe("n2", fsm.PhaseRunning, 2)
+		}, nil},
 		"that another block still holds": {func(s *speech, b *fsm.Block) {
 			s.block()
 			s.lift(b)
@@ -190,16 +211,17 @@ func TestAnAnnouncementTurnsBridges(t *testing.T) {
 	if a, b := where("br0"), where("br1"); a != "up0" || b != "tap1" {
 		t.Fatalf("before: %q and %q", a, b)
 	}
+	always := func(send func() error) error { return send() }
 	wait.Until(t, "br0 has the guest behind tap0, and br1 behind up1", func() bool {
-		if err := ns.Do(func() error { return announce("tap0", guestMAC) }); err != nil {
+		if err := ns.Do(func() error { return announce("tap0", guestMAC, always) }); err != nil {
 			t.Fatal(err)
 		}
 		return where("br0") == "tap0" && where("br1") == "up1"
 	})
-	if err := ns.Do(func() error { return announce("alone0", guestMAC) }); err != nil {
+	if err := ns.Do(func() error { return announce("alone0", guestMAC, always) }); err != nil {
 		t.Errorf("a tap without a bridge: %v", err)
 	}
-	if err := ns.Do(func() error { return announce("none0", guestMAC) }); err == nil {
+	if err := ns.Do(func() error { return announce("none0", guestMAC, always) }); err == nil {
 		t.Error("a tap that is not there: no error")
 	}
 }

@@ -23,7 +23,7 @@ type Kernel interface {
 	// Standing returns the log index that the kernel enforces, and why it is behind the state.
 	Standing() (enforced uint64, problem string)
 	// UnlessBlocked calls f unless the kernel drops packets by the address. No block of the address is reported in force until f has
-	// returned.
+	// returned, so f must not wait for anything.
 	UnlessBlocked(mac fsm.MAC, f func() error) error
 }
 

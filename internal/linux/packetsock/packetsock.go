@@ -11,20 +11,33 @@ import (
 )
 
 // Send sends frames from the interface with this index.
-func Send(index int, frames ...[]byte) (err error) {
+func Send(index int, frames ...[]byte) error {
+	return WithSender(index, func(send func(frame []byte) error) error {
+		for _, frame := range frames {
+			if err := send(frame); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+}
+
+// WithSender calls use with a function that sends a frame from the interface with this index. That function is fast, whereas closing the
+// socket afterwards takes milliseconds.
+func WithSender(index int, use func(send func(frame []byte) error) error) (err error) {
 	fd, err := unix.Socket(unix.AF_PACKET, unix.SOCK_RAW|unix.SOCK_CLOEXEC, 0) // protocol 0 receives nothing
 	if err != nil {
 		return fmt.Errorf("open a packet socket: %w", err)
 	}
 	defer func() { err = errors.Join(err, unix.Close(fd)) }()
-	for _, frame := range frames {
+	return use(func(frame []byte) error {
 		const typeOffset = 12
 		to := &unix.SockaddrLinklayer{Protocol: binary.NativeEndian.Uint16(frame[typeOffset:]), Ifindex: index, Halen: 6}
 		if err := unix.Sendto(fd, frame, 0, to); err != nil {
 			return fmt.Errorf("send from interface %d: %w", index, err)
 		}
-	}
-	return nil
+		return nil
+	})
 }
 
 // Options say which frames a socket receives.
