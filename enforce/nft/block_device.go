@@ -19,33 +19,65 @@ import (
 // attached: the table has their ids. A device that has vanished and a kernel that refuses the rules are not errors: Unenforced returns such
 // devices, and the next call tries again.
 func (k *Kernel) SetDevices(ctx context.Context, list []Device) error {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if !k.adopted {
-		return ErrNotAdopted
+	k.deviceMu.Lock()
+	defer k.deviceMu.Unlock()
+	first, err := k.listDevices(list)
+	if err != nil {
+		return err
 	}
-	var remove func(context.Context) error
-	if first := k.devices.set(list); first && len(list) == 0 {
+	unneeded := first && len(list) == 0
+	if unneeded {
 		if err := k.syncXDP(ctx); err != nil {
 			return err
 		}
-		if !k.xdp.left {
-			remove = k.dropDevices
+	}
+	if err := k.hookDevices(ctx, unneeded); err != nil {
+		return err
+	}
+	return k.syncXDP(ctx)
+}
+
+// listDevices records the list of devices, and reports whether it is the first one.
+func (k *Kernel) listDevices(list []Device) (first bool, err error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if !k.adopted {
+		return false, ErrNotAdopted
+	}
+	k.xdp.read = make(map[string]Device)
+	for _, d := range list {
+		if d.Path == Read {
+			k.xdp.read[d.Name] = d
 		}
 	}
-	return k.bringDevices(ctx, remove)
+	return k.devices.set(list), nil
+}
+
+// hookDevices brings the chains of devices up to date. Blocks wait for that only if the table has to be created or deleted.
+func (k *Kernel) hookDevices(ctx context.Context, unneeded bool) error {
+	k.devices.mu.Lock()
+	if !k.devices.due {
+		defer k.devices.mu.Unlock()
+		return k.devices.hook(ctx)
+	}
+	k.devices.mu.Unlock()
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	if unneeded && len(k.xdp.left) == 0 {
+		return k.bringDevices(ctx, k.dropDevices)
+	}
+	return k.bringDevices(ctx, nil)
 }
 
 // Unenforced returns the devices on which blocks are not fully in force, with the reason.
 func (k *Kernel) Unenforced() map[string]error { return k.devices.unenforced() }
 
-// bringDevices brings the table, the chains and the XDP programs of devices up to date. remove deletes the table if there are no devices;
-// if remove is nil, the table stays.
+// bringDevices brings the table and the chains of devices up to date. remove deletes the table if there are no devices; if remove is nil,
+// the table stays. After a success, the caller must call syncXDP.
 func (k *Kernel) bringDevices(ctx context.Context, remove func(context.Context) error) error {
-	if err := k.driver.bringDevices(ctx, true, k.addDevices, remove); err != nil {
-		return err
-	}
-	return k.syncXDP(ctx)
+	err := k.driver.bringDevices(ctx, true, k.addDevices, remove)
+	k.xdp.due = k.xdp.due || err == nil
+	return err
 }
 
 // dropDevices deletes the table of devices.
@@ -113,30 +145,23 @@ func (k *Kernel) addDevices(ctx context.Context) (*ruleset.Table, error) {
 
 // checkDevices appends what is wrong with the chains and XDP programs of existing devices.
 func (k *Kernel) checkDevices(ctx context.Context, problems []string) ([]string, error) {
-	if !k.hasDevices() {
+	k.deviceMu.Lock()
+	defer k.deviceMu.Unlock()
+	k.mu.Lock()
+	checked := k.adopted && k.want == nil && k.hasDevices()
+	k.mu.Unlock()
+	if !checked {
 		return problems, nil
 	}
 	chains, err := k.devices.check(ctx)
 	if err != nil {
 		return problems, fmt.Errorf("check devices: %w", err)
 	}
-	problems = append(problems, chains...)
-	k.devices.mu.Lock()
-	defer k.devices.mu.Unlock()
-	if k.xdp.left {
-		if err := k.detachUnneeded(ctx); err != nil {
-			return problems, err
-		}
-	}
-	wrong, err := k.wrongPrograms()
+	programs, err := k.checkXDP(ctx)
 	if err != nil {
 		return problems, fmt.Errorf("check devices: %w", err)
 	}
-	for device := range wrong {
-		if k.devices.failure(device) == nil {
-			problems = append(problems, "the XDP program of device "+device.Name+" is missing or not ours")
-		}
-	}
+	problems = slices.Concat(problems, chains, programs)
 	slices.Sort(problems)
 	return problems, nil
 }

@@ -22,20 +22,31 @@ import (
 // After an error it opens a new connection, reads everything, and restores all that the kernel should contain, which also undoes changes by
 // other programs. It returns an error only if that fails, too. Then a part of the delta may be in force, and the next Apply continues from
 // there: the caller may repeat the delta, send the next one, or call Adopt.
+//
+// Apply waits for the kernel's lock on interfaces only if it must change an XDP program.
 func (k *Kernel) Apply(ctx context.Context, d enforce.Delta) error {
+	xdpDue, err := k.applyToTables(ctx, d)
+	if err != nil || !xdpDue {
+		return err
+	}
+	return k.awaitXDP(ctx)
+}
+
+// applyToTables is Apply without the XDP programs. It reports whether these may have to change.
+func (k *Kernel) applyToTables(ctx context.Context, d enforce.Delta) (xdpDue bool, err error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	restored, err := k.apply(ctx, d)
-	isTap := func(e enforce.Element) bool { return e.Tap != "" }
 	switch {
 	case err != nil:
-		return err
+		return false, err
 	case restored: // the chains of devices may have gone with their table
-		return k.bringDevices(ctx, nil)
-	case slices.ContainsFunc(d.Add, isTap), slices.ContainsFunc(d.Remove, isTap):
-		return k.syncXDP(ctx)
+		return true, k.bringDevices(ctx, nil)
+	case slices.ContainsFunc(d.Add, k.xdp.concerns), slices.ContainsFunc(d.Remove, k.xdp.concerns):
+		k.xdp.due = true
+		return true, nil
 	}
-	return nil
+	return false, nil
 }
 
 // apply changes the tables as Apply describes, and reports whether it had to restore everything.

@@ -47,11 +47,7 @@ func (k *Kernel) Check(ctx context.Context) (Difference, error) {
 	if err != nil {
 		return d, err
 	}
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.adopted && k.want == nil {
-		d.Problems, err = k.checkDevices(ctx, d.Problems)
-	}
+	d.Problems, err = k.checkDevices(ctx, d.Problems)
 	return d, err
 }
 
@@ -199,6 +195,16 @@ func (k *Kernel) checkElements(ctx context.Context, list []enforce.Element, d *D
 // Heal restores everything that Apply confirmed, whatever another program changed. Drops that are in force stay in force. After an error
 // the next Heal or Apply continues.
 func (k *Kernel) Heal(ctx context.Context) error {
+	if err := k.healTables(ctx); err != nil {
+		return err
+	}
+	if err := k.awaitXDP(ctx); err != nil {
+		return fmt.Errorf("heal the kernel: %w", err)
+	}
+	return nil
+}
+
+func (k *Kernel) healTables(ctx context.Context) error {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if !k.adopted {
@@ -235,16 +241,20 @@ func (d Difference) None() bool {
 // Verify reads everything back and compares it with what Apply confirmed. It changes nothing; Adopt, Apply and Heal repair. It takes about
 // 2 us for each element.
 func (k *Kernel) Verify(ctx context.Context) (Difference, error) {
+	d, err := k.verifyTables(ctx)
+	if err == nil {
+		d.Problems, err = k.checkDevices(ctx, d.Problems)
+	}
+	return d, err
+}
+
+func (k *Kernel) verifyTables(ctx context.Context) (Difference, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	if !k.adopted {
 		return Difference{}, ErrNotAdopted
 	}
-	d, err := k.verify(ctx)
-	if err == nil {
-		d.Problems, err = k.checkDevices(ctx, d.Problems)
-	}
-	return d, err
+	return k.verify(ctx)
 }
 
 func (k *Kernel) verify(ctx context.Context) (d Difference, err error) {

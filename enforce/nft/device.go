@@ -1,6 +1,7 @@
 package nft
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -27,6 +28,7 @@ type devices struct {
 	due      bool       // devices came or went, and the table is missing or not needed any more
 	// refused is why the kernel refused the table, or something that all devices need; nil if it did not.
 	refused error
+	noXDP   map[string]error // devices whose XDP program could not be attached or detached, and why
 }
 
 var errDevicesNotReady = errors.New("the rules are not loaded for it yet")
@@ -94,7 +96,14 @@ func (d *devices) unenforced() map[string]error {
 	case !d.blocking:
 		return nil
 	case why == nil:
-		return maps.Clone(d.unenforceable)
+		if len(d.noXDP) == 0 {
+			return maps.Clone(d.unenforceable)
+		}
+		open := maps.Clone(d.noXDP)
+		for name, why := range d.unenforceable {
+			open[name] = cmp.Or(open[name], why)
+		}
+		return open
 	}
 	open := make(map[string]error, len(d.list))
 	for _, device := range d.list {

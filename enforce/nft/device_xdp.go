@@ -1,13 +1,15 @@
 package nft
 
 import (
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"slices"
+	"maps"
 
 	"github.com/google/nftables"
+	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/enforce"
@@ -23,10 +25,53 @@ const programSet = "programs"
 
 // xdpPrograms is what a Kernel knows about its XDP programs.
 type xdpPrograms struct {
+	// These wait for the kernel's lock on interfaces. Their callers hold Kernel.deviceMu and no other lock.
 	xdp.Dropper
-	ours     map[uint32]bool // ids of this program and of those of earlier processes; nil: not read yet
-	recorded bool            // the table of devices has these ids
-	left     bool            // some interfaces have our program although nobody reads their frames now, see detachUnneeded
+	find func(index int, name string) (netlink.Link, error) // Dropper.Find, except in tests
+
+	// Kernel.mu guards the rest.
+	ours     map[uint32]bool   // ids of this program and of those of earlier processes; nil: not read yet
+	recorded bool              // the table of devices has these ids
+	read     map[string]Device // the devices whose frames a program reads, by name
+	left     map[string]bool   // interfaces that have our program although nobody reads their frames now, see detachUnneeded
+	due      bool              // the tables have changed, and syncXDP is about to be called
+}
+
+// concerns reports whether an element can change which interfaces need our program.
+func (x *xdpPrograms) concerns(e enforce.Element) bool {
+	_, read := x.read[e.Tap]
+	return read || x.left[e.Tap]
+}
+
+// xdpPlan is a copy of what decides which interfaces need our program.
+type xdpPlan struct {
+	ours map[uint32]bool
+	read map[string]Device
+	cut  map[string]bool // see mustNotSend
+	left bool            // xdpPrograms.left is not empty
+}
+
+// planXDP returns nil if no interface has or needs our program. A check also gets nil while a change is under way.
+func (k *Kernel) planXDP(ctx context.Context, check bool) (p *xdpPlan, err error) {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.devices.mu.Lock()
+	defer k.devices.mu.Unlock()
+	x := &k.xdp
+	if check && (x.due || len(x.read)+len(x.left) == 0) {
+		return p, nil
+	}
+	x.due = false
+	if !k.adopted || k.devices.list == nil || !k.hasDevices() {
+		return p, nil
+	}
+	if err = k.readPrograms(ctx); err == nil && !x.recorded && !check {
+		err = k.recordPrograms(ctx)
+	}
+	if err == nil && len(x.ours)+len(x.read) > 0 {
+		p = &xdpPlan{ours: maps.Clone(x.ours), read: x.read, cut: k.mustNotSend(), left: len(x.left) > 0}
+	}
+	return p, err
 }
 
 // mustNotSend returns the interfaces whose guests must not send anything if a program reads their frames from a packet socket. There XDP
@@ -51,24 +96,14 @@ func (k *Kernel) mustNotSend() map[string]bool {
 
 // wrongPrograms returns the devices that lack our XDP program although they need it, or have it although they do not, with the id of the
 // program on each of them.
-func (k *Kernel) wrongPrograms() (map[Device]uint32, error) {
-	var read []Device
-	for _, d := range k.devices.list {
-		if d.Path == Read {
-			read = append(read, d)
-		}
-	}
-	if len(read) == 0 {
-		return nil, nil //nolint:nilnil // none is a valid answer
-	}
+func (k *Kernel) wrongPrograms(p *xdpPlan) (map[Device]uint32, error) {
 	wrong := make(map[Device]uint32)
-	cut := k.mustNotSend()
-	for _, d := range read {
-		l, err := k.xdp.Find(d.Index, d.Name)
+	for _, d := range p.read {
+		l, err := k.xdp.find(d.Index, d.Name)
 		if err != nil {
 			return nil, err
 		}
-		if l != nil && cut[d.Name] != k.xdp.ours[xdp.ProgramOn(l)] {
+		if l != nil && p.cut[d.Name] != p.ours[xdp.ProgramOn(l)] {
 			wrong[d] = xdp.ProgramOn(l)
 		}
 	}
@@ -78,76 +113,79 @@ func (k *Kernel) wrongPrograms() (map[Device]uint32, error) {
 // detachUnneeded detaches our XDP programs from interfaces whose frames no program reads any more. A program stays for now if its guest
 // must not send anything and the interface belongs to no bridge or switch: no rule stops the guest there, and a switch that restarts would
 // read its frames again before we learn of it.
-func (k *Kernel) detachUnneeded(ctx context.Context) error {
-	if err := k.readPrograms(ctx); err != nil {
-		return err
-	}
-	if len(k.xdp.ours) == 0 {
+func (k *Kernel) detachUnneeded(p *xdpPlan) error {
+	if len(p.ours) == 0 {
 		return nil
 	}
 	all, err := k.xdp.All()
 	if err != nil {
-		return fmt.Errorf("on devices: %w", err)
+		return err
 	}
-	k.xdp.left = false
-	cut := k.mustNotSend()
+	left := make(map[string]bool)
 	for _, l := range all {
 		a := l.Attrs()
-		read := slices.ContainsFunc(k.devices.list, func(d Device) bool { return d.Index == a.Index && d.Path == Read })
 		switch {
-		case !k.xdp.ours[xdp.ProgramOn(l)] || read:
-		case a.MasterIndex == 0 && cut[a.Name]:
-			k.xdp.left = true
+		case !p.ours[xdp.ProgramOn(l)] || p.read[a.Name].Index == a.Index:
+		case a.MasterIndex == 0 && p.cut[a.Name]:
+			left[a.Name] = true
 		default:
 			err = errors.Join(err, k.xdp.Detach(a.Index))
 		}
 	}
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.xdp.left = left
 	return err
 }
 
-// syncXDP attaches and detaches XDP programs as the blocks require, and verifies the result.
+// awaitXDP is syncXDP for a caller that holds no lock.
+func (k *Kernel) awaitXDP(ctx context.Context) error {
+	k.deviceMu.Lock()
+	defer k.deviceMu.Unlock()
+	return k.syncXDP(ctx)
+}
+
+// syncXDP attaches and detaches XDP programs as the blocks require, and verifies the result. The caller holds only deviceMu.
 func (k *Kernel) syncXDP(ctx context.Context) error {
-	k.devices.mu.Lock()
-	defer k.devices.mu.Unlock()
-	if k.devices.list == nil || !k.hasDevices() {
-		return nil
+	var failed map[string]error
+	p, err := k.planXDP(ctx, false)
+	if p != nil {
+		failed, err = k.changePrograms(ctx, p)
 	}
-	if err := k.detachUnneeded(ctx); err != nil {
-		return err
-	}
-	if !k.xdp.recorded {
-		if err := k.recordPrograms(ctx); err != nil {
-			return fmt.Errorf("on devices: %w", err)
-		}
-	}
-	wrong, err := k.wrongPrograms()
 	if err != nil {
 		return fmt.Errorf("on devices: %w", err)
 	}
-	for d, program := range wrong {
-		delete(k.devices.unenforceable, d.Name)
-		if k.devices.ingressOnly { // XDP drops only what the guest sends
-			k.devices.unenforceable[d.Name] = errNoEgress
-		}
-		if err := k.syncDevice(ctx, d, program); err != nil {
-			k.devices.unenforceable[d.Name] = err
-		}
-	}
-	if len(wrong) == 0 {
-		return nil
-	}
-	wrong, err = k.wrongPrograms()
-	for d := range wrong {
-		if k.devices.failure(d) == nil {
-			k.devices.unenforceable[d.Name] = errors.New("the XDP program was replaced or removed")
-		}
-	}
-	return err
+	k.devices.mu.Lock()
+	defer k.devices.mu.Unlock()
+	k.devices.noXDP = failed
+	return nil
 }
 
-func (k *Kernel) syncDevice(ctx context.Context, d Device, program uint32) error {
+// changePrograms carries out a plan, and returns the devices on which that has failed.
+func (k *Kernel) changePrograms(ctx context.Context, p *xdpPlan) (map[string]error, error) {
+	if err := k.detachUnneeded(p); err != nil {
+		return nil, err
+	}
+	failed := make(map[string]error)
+	wrong, err := k.wrongPrograms(p)
+	if len(wrong) == 0 {
+		return failed, err
+	}
+	for d, program := range wrong {
+		if err := k.syncDevice(ctx, p, d, program); err != nil {
+			failed[d.Name] = err
+		}
+	}
+	wrong, err = k.wrongPrograms(p)
+	for d := range wrong {
+		failed[d.Name] = cmp.Or(failed[d.Name], errors.New("the XDP program was replaced or removed"))
+	}
+	return failed, err
+}
+
+func (k *Kernel) syncDevice(ctx context.Context, p *xdpPlan, d Device, program uint32) error {
 	switch {
-	case k.xdp.ours[program]:
+	case p.ours[program]:
 		return k.xdp.Detach(d.Index)
 	case program != 0:
 		return errors.New("it has an XDP program of another program")
@@ -155,14 +193,49 @@ func (k *Kernel) syncDevice(ctx context.Context, d Device, program uint32) error
 	if err := k.xdp.Load(); err != nil {
 		return err
 	}
-	if id := k.xdp.ID; !k.xdp.ours[id] {
-		k.xdp.ours[id] = true
-		if err := k.recordPrograms(ctx); err != nil {
-			delete(k.xdp.ours, id)
+	if id := k.xdp.ID; !p.ours[id] {
+		if err := k.addProgram(ctx, id); err != nil {
 			return err
 		}
+		p.ours[id] = true
 	}
 	return k.xdp.Attach(d.Index)
+}
+
+// addProgram records one more program as ours.
+func (k *Kernel) addProgram(ctx context.Context, id uint32) error {
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.devices.mu.Lock()
+	defer k.devices.mu.Unlock()
+	k.xdp.ours[id] = true
+	err := k.recordPrograms(ctx)
+	if err != nil {
+		delete(k.xdp.ours, id)
+	}
+	return err
+}
+
+// checkXDP returns what is wrong with the XDP programs. The caller holds only deviceMu.
+func (k *Kernel) checkXDP(ctx context.Context) (problems []string, err error) {
+	p, err := k.planXDP(ctx, true)
+	if p == nil {
+		return nil, err
+	}
+	if p.left {
+		if err := k.detachUnneeded(p); err != nil {
+			return nil, err
+		}
+	}
+	wrong, err := k.wrongPrograms(p)
+	k.devices.mu.Lock()
+	defer k.devices.mu.Unlock()
+	for d := range wrong {
+		if k.devices.failure(d) == nil && k.devices.noXDP[d.Name] == nil {
+			problems = append(problems, "the XDP program of device "+d.Name+" is missing or not ours")
+		}
+	}
+	return problems, err
 }
 
 // recordPrograms stores the ids of our programs in the kernel. It is called before a program is attached, and after the table was created

@@ -126,12 +126,12 @@ func (h *hooks) fix(ctx context.Context, fixes map[Device]hookFix) error {
 			h.ingressOnly = true
 			return nil // bring tries again
 		}
-		l, looking := h.links.Find(d.Index, d.Name)
+		exists, looking := h.links.Exists(d.Index, d.Name)
 		switch {
 		case d == (Device{}): // chains without a device: the next attempt of bring deletes them
 		case looking != nil:
 			return errors.Join(err, looking)
-		case l == nil: // the device has vanished; the next SetDevices will leave it out
+		case !exists: // the device has vanished; the next SetDevices will leave it out
 			h.list = slices.DeleteFunc(h.list, func(o Device) bool { return o == d })
 		default:
 			h.unenforceable[d.Name] = err
@@ -158,11 +158,11 @@ func (h *hooks) check(ctx context.Context) (problems []string, err error) {
 		if d == (Device{}) || h.failure(d) != nil {
 			continue
 		}
-		l, err := h.links.Find(d.Index, d.Name)
+		exists, err := h.links.Exists(d.Index, d.Name)
 		if err != nil {
 			return nil, err
 		}
-		if l != nil { // the chains of a device that is gone went with it
+		if exists { // the chains of a device that is gone went with it
 			problems = append(problems, "chains of device "+d.Name+" are missing or not as they should be")
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -27,8 +28,8 @@ var (
 	errNotKept = errors.New("this kernel does not store nftables rules as they are sent (Linux 5.10 or later is needed)")
 )
 
-// Kernel enforces blocks in one network namespace. Its methods are safe for concurrent use, and run one after the other. Only one Kernel
-// may work on a table.
+// Kernel enforces blocks in one network namespace. Its methods are safe for concurrent use, and change elements one after the other. Only one
+// Kernel may work on a table.
 type Kernel struct {
 	driver
 	adopted bool
@@ -44,6 +45,10 @@ type Kernel struct {
 	used         time.Time   // when elements were last changed
 	// repaired lists differences that a change found and repaired before a check did. The next check reports them.
 	repaired []string
+
+	// deviceMu is held during all work on single devices, and is taken before mu. Only this lock is held while a call waits for the kernel's
+	// lock on interfaces, so that a block does not wait too.
+	deviceMu sync.Mutex
 	xdp      xdpPrograms
 
 	asker asker
@@ -58,11 +63,14 @@ func Open(o Options) (*Kernel, error) {
 	}
 	k.devices.hooks, k.devices.blocking = newHooks(k.opts, Device.hooked), true
 	k.xdp.NetNS, k.asker.opts = k.opts.NetNS, k.opts
+	k.xdp.find = k.xdp.Find
 	return k, nil
 }
 
 // Close closes the connection. The kernel keeps enforcing what it contains.
 func (k *Kernel) Close() error {
+	k.deviceMu.Lock()
+	defer k.deviceMu.Unlock()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.adopted = false
@@ -100,6 +108,17 @@ type Contents struct {
 // differences, while existing drops stay in force. An element that was deleted from some of the tables is restored. The caller owns the
 // result.
 func (k *Kernel) Adopt(ctx context.Context) (Contents, error) {
+	found, err := k.adopt(ctx)
+	if err == nil {
+		err = k.awaitXDP(ctx)
+	}
+	if err != nil {
+		return Contents{}, fmt.Errorf("adopt the kernel: %w", err)
+	}
+	return found, nil
+}
+
+func (k *Kernel) adopt(ctx context.Context) (Contents, error) {
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	var intact bool
@@ -111,11 +130,11 @@ func (k *Kernel) Adopt(ctx context.Context) (Contents, error) {
 		return err
 	})
 	if err != nil {
-		return Contents{}, fmt.Errorf("adopt the kernel: %w", err)
+		return Contents{}, err
 	}
 	k.adopted, k.want = true, nil
 	if err := k.bringDevices(ctx, nil); err != nil {
-		return Contents{}, fmt.Errorf("adopt the kernel: %w", err)
+		return Contents{}, err
 	}
 	return k.contents(intact), nil
 }

@@ -102,6 +102,34 @@ func (n Links) Find(index int, name string) (rtnetlink.Link, error) {
 	return l, nil
 }
 
+// Exists reports whether there is an interface with this index and name. Unlike the other methods, it never waits for the kernel's lock on
+// interfaces (RTNL), which is held for seconds while many VMs stop.
+func (n Links) Exists(index int, name string) (exists bool, err error) {
+	request, err := unix.NewIfreq("")
+	if err != nil {
+		return false, err
+	}
+	request.SetUint32(uint32(index))
+	nl, err := netlink.Dial(unix.NETLINK_ROUTE, &netlink.Config{NetNS: n.NetNS})
+	if err != nil {
+		return false, fmt.Errorf("open a netlink socket: %w", err)
+	}
+	defer func() { err = errors.Join(err, nl.Close()) }()
+	raw, err := nl.SyscallConn()
+	if err != nil {
+		return false, err
+	}
+	var failed error
+	err = raw.Control(func(fd uintptr) { failed = unix.IoctlIfreq(int(fd), unix.SIOCGIFNAME, request) })
+	if errors.Is(failed, unix.ENODEV) {
+		return false, err
+	}
+	if err := errors.Join(err, failed); err != nil {
+		return false, fmt.Errorf("look for interface %d: %w", index, err)
+	}
+	return request.Name() == name, nil
+}
+
 // All returns all interfaces.
 func (n Links) All() ([]rtnetlink.Link, error) {
 	replies, err := n.route(unix.RTM_GETLINK, netlink.Dump, ifInfo(0))
