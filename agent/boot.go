@@ -87,10 +87,8 @@ func loadSaved(ctx context.Context, cfg Config, kernel *nft.Kernel, lists *nft.L
 	var restrictions error
 	done, err := ruleset.Load(ctx, kernel, lists, ruleset.Options{
 		Dir: cfg.bootDir(), Guards: configtype.Prefixes(cfg.Node.Guards), Logger: log,
-		Empty: func() {
-			enforcing.DropTimes(log, cfg.bootDir())      // these times say since when the lost rules were in force
-			restrictions = loadRestrictions(ctx, cfg, o) // first, because a kernel that has its blocks is not loaded again
-		},
+		Empty:  func() { enforcing.DropTimes(log, cfg.bootDir()) }, // these times say since when the lost rules were in force
+		Others: func() { restrictions = loadRestrictions(ctx, cfg, o) },
 	})
 	return done, errors.Join(err, restrictions)
 }

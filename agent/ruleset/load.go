@@ -35,7 +35,10 @@ type Options struct {
 	Dir    string         // has the files that the Saver wrote
 	Guards []netip.Prefix // protected prefixes, which are never blocked
 	// Empty is called before blocks are loaded, if the kernel does not have them; may be nil.
-	Empty  func()
+	Empty func()
+	// Others loads the remaining tables. It is called after blocks are in force, so it delays none, and again by the next Load if this one
+	// is cut short. It may be nil.
+	Others func()
 	Logger *slog.Logger
 }
 
@@ -66,15 +69,33 @@ func Load(ctx context.Context, kernel *nft.Kernel, lists *nft.Lists, o Options) 
 			o.Empty()
 		}
 		noBlocks, blocksErr = loadBlocks(ctx, o, kernel, &done)
+		if o.Others != nil {
+			o.Others()
+		}
 	}
 	if !hasLists {
 		noLists, listsErr = loadLists(ctx, o, lists, &done)
+	}
+	if done.Index > 0 {
+		blocksErr = markComplete(ctx, kernel, done.Index)
 	}
 	done.None = noBlocks && noLists
 	if done.None {
 		log.Info("no ruleset was saved on this node yet: nothing is loaded", "dir", o.Dir)
 	}
 	return done, errors.Join(blocksErr, listsErr)
+}
+
+// markComplete gives the tables of blocks their log index. That comes last, because a kernel with an index is not loaded again.
+func markComplete(ctx context.Context, kernel *nft.Kernel, index uint64) error {
+	err := ctx.Err()
+	if err == nil {
+		err = kernel.Apply(ctx, enforce.Delta{Index: index})
+	}
+	if err != nil {
+		return fmt.Errorf("complete the saved ruleset: %w", err)
+	}
+	return nil
 }
 
 // loaded reports whether the kernel has tables with complete content (present), or tables that an interrupted load has left (begun). A log
@@ -127,15 +148,15 @@ func loadBlocks(ctx context.Context, o Options, kernel *nft.Kernel, done *Loaded
 	if err != nil {
 		return false, fmt.Errorf("ask the kernel which features it supports: %w", err)
 	}
-	d := enforce.Delta{Index: f.Index, Add: bootable(f.Elements, o.Guards, func(k fsm.Kind) bool { return missing[k] != nil })}
+	d := enforce.Delta{Add: bootable(f.Elements, o.Guards, func(k fsm.Kind) bool { return missing[k] != nil })}
 	if copied {
 		d.Remove = surplus(present, d.Add)
 	}
 	if err := kernel.Apply(ctx, d); err != nil {
 		return false, fmt.Errorf("load the saved ruleset: %w", err)
 	}
-	done.Elements, done.Index = len(d.Add), d.Index
-	log.Info("loaded the saved ruleset", "file", f.File, "index", d.Index, "elements", len(d.Add))
+	done.Elements, done.Index = len(d.Add), f.Index
+	log.Info("loaded the saved ruleset", "file", f.File, "index", f.Index, "elements", len(d.Add))
 	return false, nil
 }
 
