@@ -28,6 +28,8 @@ type Options struct {
 	Journal bool
 	// KeepBytes is how many bytes of the newest lines are kept in memory. Default 1 MiB.
 	KeepBytes int
+	// Queued keeps a stalled Writer from stalling those who log. The program must then call Flush before it ends.
+	Queued bool
 }
 
 // Log is the output of a process's log. It is safe for concurrent use.
@@ -53,6 +55,9 @@ type line struct {
 // New returns a log. It needs no Close.
 func New(o Options) *Log {
 	l := &Log{out: o.Writer, mark: o.Journal, scrub: NewScrubber(), maxBytes: cmp.Or(o.KeepBytes, 1<<20)}
+	if o.Queued {
+		l.out = newQueue(o.Writer, func(lines int) { l.logger.Warn("the log's output was stalled, and lines were dropped", "lines", lines) })
+	}
 	opts := &slog.HandlerOptions{Level: o.Level}
 	if o.Journal {
 		opts.ReplaceAttr = func(groups []string, a slog.Attr) slog.Attr {
@@ -68,6 +73,13 @@ func New(o Options) *Log {
 	}
 	l.logger = slog.New(&handler{h, l})
 	return l
+}
+
+// Flush waits until queued lines are written, for at most two seconds.
+func (l *Log) Flush() {
+	if q, queued := l.out.(*queue); queued {
+		q.flush(2 * time.Second)
+	}
 }
 
 // Logger writes to the log.

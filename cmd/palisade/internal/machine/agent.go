@@ -30,6 +30,7 @@ func (c *AgentCmd) Run(ctx context.Context, g *cli.Globals) error {
 	if err != nil {
 		return err
 	}
+	defer log.Flush()
 	a, err := agent.New(cfg, g.Build.Version, log)
 	if err != nil {
 		return fmt.Errorf("%s: %w", c.Config, err)
@@ -50,9 +51,10 @@ func (c *AgentCmd) Run(ctx context.Context, g *cli.Globals) error {
 	return setup.ExplainLostAddress(ctx, a.Run(ctx), cfg.Cluster.Listen)
 }
 
-// newLog returns a log in the configured format. If systemd has connected w to the journal, the messages have priorities.
+// newLog returns a log in the configured format. If systemd has connected w to the journal, the messages have priorities. No block
+// waits for w, so the caller must flush the log.
 func newLog(w io.Writer, level, format string) (*logs.Log, error) {
-	o := logs.Options{Writer: w, JSON: format == "json"}
+	o := logs.Options{Writer: w, JSON: format == "json", Queued: true}
 	if err := o.Level.UnmarshalText([]byte(level)); err != nil {
 		return nil, fmt.Errorf("log.level: %w", err)
 	}

@@ -28,6 +28,7 @@ func (c *BootCmd) Run(ctx context.Context, g *cli.Globals) error {
 	if err != nil {
 		return err
 	}
+	defer to.Flush()
 	log := to.Logger()
 	if bad != nil {
 		log.Error("the config file can't be read as it is; the ruleset is looked for all the same", "data_dir", cfg.DataDir, "err", bad)
