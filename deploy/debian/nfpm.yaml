@@ -30,6 +30,9 @@ contents:
   - src: palisade-wait.service
     dst: ${UNITS}/palisade-wait.service
     file_info: {mode: 0644}
+  - src: palisade-pins.service
+    dst: ${UNITS}/palisade-pins.service
+    file_info: {mode: 0644}
   - src: palisade-incus.socket
     dst: ${UNITS}/palisade-incus.socket
     file_info: {mode: 0644}

@@ -3,6 +3,7 @@ package sense
 import (
 	"fmt"
 	"log/slog"
+	"os"
 	"time"
 
 	"github.com/vishvananda/netlink"
@@ -57,6 +58,8 @@ type meter struct {
 	layout   *layout   // that was read last
 	last     *readings
 	uplinks  map[string]int // ifindex by name
+	pinDir   string         // where the programs are pinned; empty if they end with the agent
+	sweepAt  time.Time      // when unused pins of an earlier agent are removed; zero afterwards
 	searched time.Time      // when uplinks were looked for
 }
 
@@ -72,6 +75,9 @@ type attachment struct {
 // was ending still had its own there, it may work now.
 const listAgain = 10 * time.Second
 
+// pinsKept is how long the programs of an earlier agent stay on interfaces that no VM is known to have. The hypervisor reports sooner.
+const pinsKept = time.Minute
+
 // sharer is a VM that shares an interface.
 type sharer struct {
 	detect.Spot
@@ -81,7 +87,9 @@ type sharer struct {
 
 func newMeter(log *slog.Logger, view func() *fsm.View, counters string) *meter {
 	m := &meter{log: log, view: view, attached: map[int]attachment{}, sharers: map[string]sharer{}, uplinks: map[string]int{}}
+	m.pinDir, m.sweepAt = os.Getenv("PALISADE_PIN_DIR"), time.Now().Add(pinsKept) // the packaged unit sets the variable
 	if counters == byInterface {
+		m.removePins()
 		m.why = `sense.counters is "interfaces"`
 		return m
 	}
@@ -91,7 +99,30 @@ func newMeter(log *slog.Logger, view func() *fsm.View, counters string) *meter {
 		return m
 	}
 	m.counter = counter
+	if m.pinDir != "" {
+		if err := counter.PinIn(m.pinDir); err != nil {
+			log.Warn("can't pin packet counters, so a restart of the agent takes longer with each running VM", "err", err)
+		}
+	}
 	return m
+}
+
+// removePins takes pinned programs off all interfaces.
+func (m *meter) removePins() {
+	if err := count.RemovePins(m.pinDir); err != nil {
+		m.log.Warn("the packet counter is still on some interfaces", "err", err)
+	}
+}
+
+// sweepPins removes the programs that an earlier agent has left and this one does not need, once that is due.
+func (m *meter) sweepPins() {
+	if m.counter == nil || m.sweepAt.IsZero() || time.Now().Before(m.sweepAt) {
+		return
+	}
+	m.sweepAt = time.Time{}
+	if err := m.counter.RemoveUnusedPins(); err != nil {
+		m.log.Warn("the packet counter is still on interfaces that no VM uses", "err", err)
+	}
 }
 
 // giveUp ends counting by eBPF programs. Only the statistics of interfaces are left.
@@ -99,10 +130,11 @@ func (m *meter) giveUp(err error) {
 	m.log.Warn("only bytes and packets of VMs are counted; mail, connections and SYN floods are not",
 		"err", err, "see", manual.Locate("docs/reference/detection.md"))
 	m.Close()
+	m.removePins()
 	m.counter, m.counts, m.why = nil, nil, "its log says why"
 }
 
-// Close removes the eBPF programs from all interfaces.
+// Close removes the eBPF programs from all interfaces, unless they are pinned.
 func (m *meter) Close() {
 	if m.counter == nil {
 		return
@@ -180,6 +212,7 @@ func (m *meter) anew(want map[string]detect.Spot) (*readings, error) {
 			return nil, err
 		}
 	}
+	m.sweepPins()
 	out := &readings{make(map[string]int, len(want)), make([]reading, 0, len(want))}
 	for key, s := range want {
 		on, exists := there[s.On]

@@ -185,6 +185,7 @@ func TestSlowPackage(t *testing.T) {
 		}
 		silent(t, "upgraded", victims, since)
 	})
+	t.Run("pins", func(t *testing.T) { m.pins(t, second) })
 	lossless(t, "watchdog, stop and upgrade", unblocked)
 	t.Run("boot", func(t *testing.T) { m.reboot(t, f, victims, since) })
 	t.Run("autostart", func(t *testing.T) { m.autostart(t, f, victims, since) })
@@ -244,6 +245,7 @@ func (m *machine) files() {
 		"/lib/systemd/system/palisade.service":                "644 root:root",
 		"/lib/systemd/system/palisade-boot.service":           "644 root:root",
 		"/lib/systemd/system/palisade-wait.service":           "644 root:root",
+		"/lib/systemd/system/palisade-pins.service":           "644 root:root",
 		"/lib/systemd/system/palisade-incus.socket":           "644 root:root",
 		"/lib/systemd/system/palisade-incus.service":          "644 root:root",
 		"/lib/systemd/system/palisade-openvz.socket":          "644 root:root",
@@ -303,7 +305,7 @@ func (m *machine) files() {
 func (m *machine) units() {
 	m.t.Helper()
 	if out, err := m.Try("systemd-analyze", "verify", "--man=no", "palisade.service", "palisade-boot.service", waitUnit,
-		"palisade-openvz.socket", "palisade-openvz-events.socket",
+		"palisade-pins.service", "palisade-openvz.socket", "palisade-openvz-events.socket",
 		"palisade-kernel-log.socket", "palisade-incus.socket"); err != nil || strings.Contains(out, "palisade") {
 		m.t.Errorf("systemd-analyze verify: %s %v", out, err)
 	}

@@ -78,6 +78,8 @@ type Meter struct {
 	lastSharer int // splits get their numbers from the same sequence
 	method     method
 	closer     closer
+	pinDir     string          // see PinIn; empty if nothing is pinned
+	pinFailed  bool            // a failure was logged
 	scopes     addrscope.Table // what the kernel has
 }
 
@@ -293,7 +295,7 @@ func (m *Meter) detach(ifindex int) error {
 	return m.forget(ifindex, i)
 }
 
-// Close ends counting on all interfaces.
+// Close ends counting on all interfaces. Pinned programs stay attached, for the next Meter to take over.
 func (m *Meter) Close() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -302,6 +304,11 @@ func (m *Meter) Close() error {
 	}
 	var errs []error
 	for _, ifindex := range slices.Sorted(maps.Keys(m.attached)) {
+		i := m.attached[ifindex]
+		for _, l := range i.links {
+			errs = append(errs, l.Close()) // detaches a link without a pin
+		}
+		i.links = nil
 		errs = append(errs, m.detach(ifindex))
 	}
 	m.closer.pending.Wait()

@@ -99,7 +99,7 @@ func (m *Meter) hook(ifindex int, i *meterInterface) error {
 	return m.hookTC(on, i.kind)
 }
 
-// hookTCX attaches the programs for as long as this process lives.
+// hookTCX attaches the programs for as long as this process lives, or longer if they are pinned.
 func (m *Meter) hookTCX(ifindex int, i *meterInterface) error {
 	if i.hooked(ifindex) {
 		return nil
@@ -108,11 +108,16 @@ func (m *Meter) hookTCX(ifindex int, i *meterInterface) error {
 		return err
 	}
 	for _, s := range i.kind.sides() {
+		if l := m.takeOver(ifindex, s); l != nil {
+			i.links = append(i.links, l)
+			continue
+		}
 		// The kernel runs the program at the head first, so other programs can't accept or drop a packet before it is counted.
 		l, err := link.AttachTCX(link.TCXOptions{Interface: ifindex, Program: m.kernel.Programs[s.program], Attach: s.tcx, Anchor: link.Head()})
 		if err != nil {
 			return errors.Join(fmt.Errorf("attach %s: %w", s.program, err), i.unhookTCX())
 		}
+		m.pin(l, ifindex, s)
 		i.links = append(i.links, l)
 	}
 	return nil
@@ -121,18 +126,22 @@ func (m *Meter) hookTCX(ifindex int, i *meterInterface) error {
 // hooked reports whether both programs are still attached by TCX.
 func (i *meterInterface) hooked(ifindex int) bool {
 	for _, l := range i.links {
-		info, err := l.Info()
-		if err != nil || info.TCX() == nil || int(info.TCX().Ifindex) != ifindex {
+		if !attachedTo(l, ifindex) {
 			return false
 		}
 	}
 	return len(i.links) > 0
 }
 
+func attachedTo(l link.Link, ifindex int) bool {
+	info, err := l.Info()
+	return err == nil && info.TCX() != nil && int(info.TCX().Ifindex) == ifindex
+}
+
 func (i *meterInterface) unhookTCX() error {
 	var errs []error
 	for _, l := range i.links {
-		errs = append(errs, l.Close())
+		errs = append(errs, removeLink(l))
 	}
 	i.links = nil
 	return errors.Join(errs...)

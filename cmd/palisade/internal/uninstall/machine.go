@@ -31,6 +31,9 @@ func (n Node) Steps(ctx context.Context) []Step {
 	}
 	if n.Service && exists("/run/systemd/system") && run(ctx, "systemctl", "cat", "palisade.service") == nil {
 		command("systemctl", "disable", "--now", "palisade.service")
+		if run(ctx, "systemctl", "is-active", "palisade-pins.service") == nil {
+			command("systemctl", "stop", "palisade-pins.service")
+		}
 	} else {
 		steps = append(steps, stopAgent(ctx, n.Socket))
 	}
