@@ -33,6 +33,7 @@ func main() {
 	flag.StringVar(&o.dir, "dir", "", "where the fleet and etcd keep their data (default: a new directory in /var/tmp)")
 	flag.IntVar(&o.blocks, "blocks", 100_000, "blocks in the scale part; 0 leaves it out")
 	flag.IntVar(&o.vms, "vms", 10_000, "VMs in the scale part")
+	flag.IntVar(&o.runningVMs, "running-vms", 0, "running VMs in the parts busy and restart (default: 500 and 1,000)")
 	flag.StringVar(&o.only, "only", "", "run only one part: "+names((&bench{}).parts()))
 	flag.DurationVar(&o.browserFor, "browser-for", 10*time.Minute,
 		"how long the browser part watches the page, half a minute or more; 0 leaves the part out")
@@ -72,6 +73,7 @@ type options struct {
 	binary, etcdload, dir string
 	earlier, webProgram   string
 	blocks, vms           int
+	runningVMs            int
 	only                  string
 	picture               string
 	json                  bool
@@ -147,6 +149,7 @@ func (b *bench) parts() []part {
 		{"filters", false, b.costOfFilters},
 		{"taps", false, b.taps}, {"flush", false, b.flush}, {"idle-pairs", false, b.idlePairs}, {"gate", false, b.gate},
 		{"hoster", false, b.hoster}, {"hoster-tenfold", false, b.hosterTenfold}, {"wave", false, b.wave}, {"sweep", false, b.sweep},
+		{"busy", false, b.whileBusy}, {"restart", false, b.restartWithVMs},
 		{"idle", true, b.idle}, {"latency", true, b.latency}, {"steps", true, b.steps}, {"throughput", true, b.throughput},
 		{"churn", true, b.churn}, {"scale", true, b.scale}, {"bulk", true, b.inBulk}, {"schedule", true, b.schedule}, {"lists", true, b.lists},
 		{"browser", true, b.browser}, {"answer", true, b.answer},
