@@ -198,6 +198,7 @@ func (w *wiring) newObserver(h *host, features *featureParts) (*guests.Observer,
 	w.vitals.AddressesFailing = o.UnreadableAddresses
 	w.vitals.RunningTwice = o.RunningTwice
 	features.answers.add(o.PlatformOwners())
+	features.answers.add(o.OverridingOwner())
 	features.checks = append(features.checks, w.prefixProblem(o.TakenIDs), feature.Problem{
 		Code: "vm_owner_restored", Severity: fsm.Warning, Look: o.DoubtedOwners,
 		Advice: "Correct the VM's owner tag. If the tag is right, confirm it with palisade vm set VM --owner ACCOUNT.",

@@ -19,7 +19,7 @@ func (e *explainer) sayExemptions(single netip.Prefix, d fsm.Direction) {
 	}
 	for vm := range e.vmsAt(single) {
 		exemptions = append(exemptions, e.view.ExemptionsOf(vm)...)
-		for _, t := range []fsm.Target{{VM: vm.ID}, {Account: vm.Owner}, {AllVMs: true}, {ToVM: vm.ID}, {ToAccount: vm.Owner}} {
+		for _, t := range append([]fsm.Target{{VM: vm.ID}, {Account: vm.Owner}, {AllVMs: true}}, fsm.FilterTargets(vm)...) {
 			blocks = slices.AppendSeq(blocks, e.view.OpenOn(t))
 		}
 	}

@@ -30,6 +30,8 @@ func askedFor(op Op) (action, name string, asked any) {
 		return "vm.declare", op.ID, nil
 	case ConfirmVM:
 		return "vm.declare", op.ID, nil
+	case RestoreFormerOwners:
+		return "vm.declare", op.ID, nil
 	case ForgetVM:
 		return "vm.forget", op.ID, nil
 	case PutAccount:

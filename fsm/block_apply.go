@@ -55,6 +55,7 @@ func (op AddBlock) apply(a *applier) Result {
 	if refused != nil {
 		return Result{Err: refused}
 	}
+	a.releaseFormerVMs(b.Target.ToAccount)
 	a.lastBlock++
 	b.ID = id
 	return Result{Block: a.changeBlock(nil, b, EventBlockAdded)}

@@ -21,7 +21,7 @@ func ops() map[schema.Number]any {
 		23: FormFleet{}, 24: CreateJoinToken{}, 25: DeleteJoinToken{}, 26: AdmitNode{}, 27: RenewNode{}, 28: ConfirmNode{},
 		29: StartCA{}, 30: FinishCA{}, 31: AddGossipKey{}, 32: UseGossipKey{}, 33: RemoveGossipKey{},
 		34: DrainNode{}, 35: RetireNode{}, 36: BeginEpoch{}, 37: SettleEpoch{}, 38: FinishUpgrade{},
-		108: MarkRemote{}, 125: ResetTime{},
+		108: MarkRemote{}, 125: ResetTime{}, 103: RestoreFormerOwners{},
 		40: CreateToken{}, 41: DeleteToken{}, 42: PutUser{}, 43: DeleteUser{},
 		44: CreateSession{}, 45: TouchSession{}, 46: EndSessions{}, 47: RefusedLogins{},
 		48: PutCodes{}, 49: TouchToken{}, 115: RotateToken{}, 116: FinishRotation{}, 117: TouchOldSecret{},

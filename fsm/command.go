@@ -128,6 +128,9 @@ type DeclareVM struct {
 	// account, so the change is not a Sale either.
 	ByBilling   bool `pb:"13,since=16"`
 	SameService bool `pb:"14,since=16"`
+	// NewCustomer confirms that Owner is another customer than the VM's FormerOwners, which ends what the VM has kept of them. With
+	// SameCustomer and the present Owner, the VM's own filters and the blocks on its addresses stay instead.
+	NewCustomer bool `pb:"15,since=19"`
 }
 
 // ForgetVM removes a VM from the registry. It is refused with CodeConflict if the VM runs or is migrating, and with CodeGuardConflict if

@@ -89,15 +89,18 @@ func (s *state) SparedFrom(b *Block, vm *VM) bool {
 	return protected || slices.ContainsFunc(s.ExemptionsOf(vm), func(e *Exemption) bool { return e.AppliesTo(b) })
 }
 
-// Receivers iterates over the VMs that an incoming target names. It includes protected VMs, and skips those that are gone.
+// Receivers iterates over the VMs that have an incoming target among their FilterTargets. It includes protected VMs, and skips those
+// that are gone.
 func (s *state) Receivers(t Target) iter.Seq[*VM] {
 	return func(yield func(*VM) bool) {
 		if !t.IsIncoming() {
 			return
 		}
-		for vm := range s.vmsIn(t.Receiver()) {
-			if vm.State != VMGone && !yield(vm) {
-				return
+		for _, vms := range []iter.Seq[*VM]{s.vmsIn(t.Receiver()), s.keepingFiltersOf(t.ToAccount)} {
+			for vm := range vms {
+				if vm.State != VMGone && !yield(vm) {
+					return
+				}
 			}
 		}
 	}

@@ -11,13 +11,19 @@ const FormatAllowedSendersAddUp = 19
 // FirstReplyPort is the lowest port to which TCP segments with ACK or RST pass a filter's range of ports. Linux connects from there on.
 const FirstReplyPort = 32768
 
-// FilterTargets returns the targets whose filters apply to a VM, apart from all VMs. For each port, the allowed senders of an earlier
-// target replace those of the later ones. Receivers is the inverse.
+// FilterTargets returns the targets whose filters apply to a VM, apart from all VMs: the VM, its FormerOwners, and its owner. For each
+// port, the allowed senders of an earlier target replace those of the later ones. Receivers is the inverse.
 func FilterTargets(vm *VM) []Target {
-	if vm.Owner == "" {
-		return []Target{{ToVM: vm.ID}}
+	targets := append(make([]Target, 0, 2), Target{ToVM: vm.ID})
+	for _, f := range vm.FormerOwners {
+		if f.Filtered {
+			targets = append(targets, Target{ToAccount: f.Account})
+		}
 	}
-	return []Target{{ToVM: vm.ID}, {ToAccount: vm.Owner}}
+	if vm.Owner != "" {
+		targets = append(targets, Target{ToAccount: vm.Owner})
+	}
+	return targets
 }
 
 // Allowing returns the active filters that say who reaches a port, by age: those of the first target that has any for the port. A sender

@@ -52,6 +52,8 @@ func newOp(op Op) uint32 {
 		return 13
 	case RotateToken, FinishRotation, TouchOldSecret:
 		return 13
+	case RestoreFormerOwners:
+		return 19
 	case ResetTime:
 		return 16
 	case MarkRemote:

@@ -45,6 +45,7 @@ const (
 	filtersSkipListGuards
 	feedsUsedBothWays
 	noSenderPassesFilters
+	anySaleEndsFilters
 
 	oldBehaviourCount
 )
@@ -112,6 +113,8 @@ func oldBehaviourEnds() [oldBehaviourCount]uint8 {
 		feedsUsedBothWays: 19,
 		// No address could be exempt from a filter for all VMs.
 		noSenderPassesFilters: 19,
+		// A sale ended a VM's filters and the blocks on its addresses even if no person had confirmed it, and a VM had no FormerOwners.
+		anySaleEndsFilters: 19,
 	}
 }
 

@@ -69,6 +69,9 @@ func targetKey(t Target) []byte {
 	return appendPrefixKey(append(make([]byte, 0, 3+t.Prefix.Addr().BitLen()/8+8), 'p'), t.Prefix)
 }
 
+// prefixBlocksKey is the common prefix of the keys of all blocks on addresses.
+func prefixBlocksKey() []byte { return []byte{'p'} }
+
 // dueKey orders by due time.
 func dueKey(due time.Time, number uint64) []byte {
 	return binary.BigEndian.AppendUint64(numberKey(uint64(toNanos(due))), number)

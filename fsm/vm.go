@@ -58,6 +58,12 @@ type VM struct {
 	SoldAt     time.Time `pb:"71,since=16"`
 	// ServiceMove is set when the VM goes to another account together with its service, until staff confirm that or the VM is sold.
 	ServiceMove *Sale `pb:"72,since=16" audit:"service_move"`
+	// FormerOwners are the accounts that the VM has left without a person's confirmation, oldest first. The owner is never among them.
+	FormerOwners []FormerOwner `pb:"73,since=19" audit:"former_owners"`
+	// HandedOver is the log index at which the VM last went to another customer without such a confirmation, or got the confirmation.
+	HandedOver uint64 `pb:"74,since=19"`
+	// SoldByPlatform says that no person has made the sale at SoldAt, which therefore ends no abuse case.
+	SoldByPlatform bool `pb:"75,since=19"`
 
 	// Epoch grows by one with every claim of the VM by a node. An observation with a lower epoch is stale and is ignored.
 	Epoch    uint64 `pb:"10" audit:"epoch"`

@@ -59,7 +59,8 @@ func (op DeclareVM) apply(a *applier) Result {
 	if op.SameCustomer {
 		vm.ServiceMove = nil
 	}
-	if known && equalVMs(old, vm) && op.Owner == old.ConfirmedOwner() {
+	settles := (op.SameCustomer || op.NewCustomer) && len(vm.FormerOwners) > 0
+	if known && equalVMs(old, vm) && op.Owner == old.ConfirmedOwner() && !settles {
 		return Result{VM: old}
 	}
 	if refused := first(a.checkProtectedAddresses(old, vm), a.checkDeclared(old, vm)); refused != nil {
@@ -77,10 +78,16 @@ func (op DeclareVM) apply(a *applier) Result {
 		a.noteSale(old, vm, &op)
 	case a.compareOwners(old, vm, op.Owner):
 		old = nil
-	case equalVMs(old, vm):
+	case equalVMs(old, vm) && !settles:
 		return Result{VM: old}
 	}
+	var ended, adopted []*Block
+	if old != nil {
+		ended, adopted = op.settleOwners(a, old, vm)
+	}
 	store(old, vm, EventVMDeclared)
+	a.endFilters(ended)
+	a.adoptBlocks(adopted, vm.Owner)
 	a.postpone(vm.Owner, func(yield func(*VM) bool) { yield(vm) })
 	return Result{VM: vm}
 }
@@ -165,6 +172,7 @@ func (op ObserveVM) apply(a *applier) Result {
 	if stored != nil && equalVMs(old, &vm) {
 		return Result{VM: old}
 	}
+	a.leaveOwner(old, &vm)
 	event := EventVMObserved
 	switch {
 	case vm.State == VMMigrating && vm.Destination != old.Destination:

@@ -39,7 +39,7 @@ func (a *applier) noteSale(old, vm *VM, op *DeclareVM) {
 		}
 	}
 	if !a.before(noSoldAt) && !op.ByBilling {
-		vm.SoldAt = a.Time()
+		vm.SoldAt, vm.SoldByPlatform = a.Time(), isAutomatic(a.actor) && a.keepsFromFormerOwners()
 	}
 	vm.ServiceMove = nil
 	vm.endAllowances(old)
@@ -55,17 +55,17 @@ func (a *applier) correctOwner(old, vm *VM, event EventType) *VM {
 	a.setVM(old, vm)
 	a.emit(Event{Type: event, VM: vm})
 	former, holder := Holder{Account: cmp.Or(old.Owner, old.LastOwner)}, &Holder{Account: vm.Owner}
-	wouldEnd := func(t Target, h *Holder) bool { return a.reassigned(&Block{Target: t, Holder: h}) && *h == former }
+	wouldEnd := func(b *Block) bool { return a.reassigned(b) && *b.Holder == former }
 	for _, p := range vm.HeldAddresses() {
 		for _, b := range a.OpenOnAddresses(p) {
-			if wouldEnd(b.Target, b.Holder) {
+			if wouldEnd(b) {
 				kept := *b
 				kept.Holder = holder
 				a.changeBlock(b, &kept, EventBlockChanged)
 			}
 		}
 		for _, e := range a.ExemptionsAt(p) {
-			if wouldEnd(e.Subject, e.Holder) {
+			if wouldEnd(&Block{Target: e.Subject, Holder: e.Holder}) {
 				kept := *e
 				kept.Holder = holder
 				a.changeExemption(e, &kept, EventExemptionMoved)

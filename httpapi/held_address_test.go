@@ -60,7 +60,7 @@ func TestABlockOnACustomersAddressEndsWithItByDefault(t *testing.T) {
 			}
 		}
 	}
-	f.Apply(fsm.DeclareVM{ID: "web", Owner: "bob", OwnerOnly: true})
+	f.ApplyAsStaff(fsm.DeclareVM{ID: "web", Owner: "bob", OwnerOnly: true})
 	for id, want := range ends {
 		if b, _ := f.View().Block(id); b.State.Over() != want {
 			t.Errorf("after the sale, %s on %s is %s", id, b.Target, b.State)
@@ -84,7 +84,7 @@ func TestARetryRepeatsTheDefaultHolder(t *testing.T) {
 		}
 	}
 	send()
-	f.Apply(fsm.DeclareVM{ID: "web", Owner: "bob"})
+	f.ApplyAsStaff(fsm.DeclareVM{ID: "web", Owner: "bob"})
 	send()
 	if n := f.View().CountActive(); n != 0 {
 		t.Errorf("%d blocks apply to the next customer", n)

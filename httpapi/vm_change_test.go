@@ -76,6 +76,27 @@ func TestPatchKeepsWhatPutRemoves(t *testing.T) {
 	d.want("staff PUT /v1/vms/web", `{"addresses":["203.0.113.2"]}`, 200, "loses its owner 42; block b1 (abuse) no longer applies", "PATCH")
 }
 
+func TestStaffSeeWhichFiltersAChangeOfOwnerEnds(t *testing.T) {
+	d := newFrontDesk(t)
+	const patch, kept = " PATCH /v1/vms/web", `"kept_blocks":["b2","b3"]`
+	d.Apply(fsm.LiftBlock{ID: "b1"})
+	for _, target := range []string{`"to_vm":"web"`, `"to_account":"42"`, `"to_account":"7"`} {
+		d.want("staff POST /v1/blocks", `{"target":{`+target+`},"from":{"prefixes":["198.51.100.7"]}}`, 201)
+	}
+	const own, ofAccount = "filter b2 (no packets from 198.51.100.7) no longer", "filter b3 (no packets from 198.51.100.7) no longer"
+	d.want("staff"+patch+"?dry_run=true", `{"owner":"7"}`, 200, own, ofAccount, `"kind":"new_filter","id":"b4"`)
+	d.want("staff"+patch+"?dry_run=true", `{"owner":"7","same_customer":true}`, 200, "!"+own, ofAccount)
+
+	d.want("shop"+patch, `{"owner":"7"}`, 200, `"owner":"7"`, "!kept_blocks", "!198.51.100.7")
+	d.want("shop"+patch, `{"new_customer":true}`, 403)
+	d.want("staff"+patch, `{"owner":"7","new_customer":true,"same_customer":true}`, 422)
+	d.want("staff PUT /v1/vms/web", `{"owner":"7","name":"web"}`, 200, kept, "!warning") // it sends back what it has read
+	d.want("staff"+patch+"?dry_run=true", `{"owner":"7","same_customer":true}`, 200, "!"+own, ofAccount, "!kept_blocks")
+	d.want("staff GET /v1/vms/web", "", 200, kept)
+	d.want("staff"+patch, `{"new_customer":true}`, 200, `"owner":"7"`, own, ofAccount, "!b4", "!kept_blocks")
+	d.want("staff"+patch, `{"new_customer":true}`, 200, "!warning")
+}
+
 func TestRemovingABlockedVMCanBeRetried(t *testing.T) {
 	d := newFrontDesk(t)
 	d.Apply(fsm.PutObject{Kind: fsm.ObjectQuota, ID: "vm:pve-100", Data: `{"bytes":1}`})

@@ -66,3 +66,23 @@ func (o *Observer) PlatformOwners() (string, fsm.Answerer) {
 		}))
 	})
 }
+
+// OverridingOwner returns the topic and the answerer of syncstate.AskOverridingOwner.
+func (o *Observer) OverridingOwner() (string, fsm.Answerer) {
+	return syncstate.AskOverridingOwner.By(func(_ context.Context, q syncstate.OwnerOfVM) *string {
+		o.mu.Lock()
+		defer o.mu.Unlock()
+		view := o.store.View()
+		vm, _ := findVM(o.vms, q.VM)
+		known, exists := view.VM(q.VM)
+		if !exists {
+			return new("")
+		}
+		changed := *known
+		changed.Owner, changed.Predecessor = q.Owner, nil
+		if o.doubtsOwner(view, &changed, vm) || !o.ownerDiffers(&changed, vm, true) {
+			return new("")
+		}
+		return &vm.Owner
+	})
+}

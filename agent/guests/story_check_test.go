@@ -43,9 +43,7 @@ func (p *play) observe(id string) map[string]bool {
 		got["case"] = got["case"] || c.Case != nil && c.Ended == nil
 	}
 	got["mail"] = len(view.ExemptionsOf(vm)) > 0
-	if isFilter := len(view.FiltersOf(vm)) > 0; isFilter != got["mail"] {
-		p.fault("%s has its exemption: %t, but its filter: %t", id, got["mail"], isFilter)
-	}
+	got["filter"] = len(view.FiltersOf(vm)) > 0
 	_, got["quota"] = view.Object(fsm.ObjectQuota, objects.OfVM+id)
 	if home, found := view.Object("home", id); found && len(vm.NICs) > 0 {
 		mac, _ := json.Marshal(vm.NICs[0].MAC)
@@ -114,7 +112,7 @@ func (p *play) checkMachine() (wrong []string) {
 		want["account"] = present
 	}
 	if p.pending || p.unclear && (excused || !p.live()) { // these depend on the owner
-		for _, fact := range []string{"account", "mail", "quota", "spent", "home"} {
+		for _, fact := range []string{"account", "mail", "filter", "quota", "spent", "home"} {
 			want[fact] = eitherWay
 		}
 	}

@@ -58,7 +58,7 @@ func staffEvents() []*storyEvent {
 		adds(func(p *play) {
 			p.ask("POST /v1/exemptions", `{"subject":{"vm":%q},"ports":[{"protocol":"tcp","from":25,"to":25}]}`, p.guest.ID)
 			p.ask("POST /v1/blocks", `{"target":{"to_vm":%q},"from":{"prefixes":["203.0.113.7"]}}`, p.guest.ID)
-		}, "mail"),
+		}, "mail", "filter"),
 		adds(func(p *play) {
 			p.ask("PUT /v1/quotas/vm:"+p.guest.ID, `{"bytes":1000000,"then":"block"}`)
 			p.use(2_000_000)
@@ -119,6 +119,8 @@ func ownerEvents() []*storyEvent {
 			do: func(p *play) { p.ask("PATCH /v1/vms/"+p.guest.ID, `{"owner":""}`) }},
 		{name: "sell", possible: staffOwns, means: (*truth).sell, do: byStaff(false)},
 		{name: "same-customer", possible: staffOwns, means: (*truth).correctAccount, do: byStaff(true)},
+		{name: "wrong-owner", possible: func(t *truth) bool { return t.live() && t.pools }, means: (*truth).mistakeOwner,
+			do: func(p *play) { p.runFor("zoe", p.guest); p.idle(time.Minute); p.start() }},
 		{name: "move", possible: (*truth).live, means: (*truth).moveService, do: (*play).moveOrder},
 		{name: "move:patch", possible: staffOwns, means: (*truth).moveService, do: func(p *play) {
 			_ = p.call(p.token, "PATCH /v1/vms/"+p.guest.ID, fmt.Sprintf(`{"owner":%q}`, p.account(p.client)), nil) // it may be refused

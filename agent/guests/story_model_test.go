@@ -43,9 +43,8 @@ const (
 	eitherWay
 )
 
-// machineFacts are what staff can put on a machine. "spent" is the block of a used quota, and "mail" an exemption together
-// with a filter.
-var machineFacts = []string{"abuse", "case", "mail", "quota", "spent", "home"}
+// machineFacts are what staff can put on a machine. "spent" is the block of a used quota, and "mail" an exemption.
+var machineFacts = []string{"abuse", "case", "mail", "filter", "quota", "spent", "home"}
 
 // truth is what has really happened, and what follows from it by the rules in docs/reference/lifecycle.md. It never looks at the product.
 // Each place that leaves an outcome open says why.
@@ -196,8 +195,25 @@ func (t *truth) removeOwner() {
 func (t *truth) sell() {
 	t.changeClient()
 	t.owner = t.client
-	t.expect(absent, "case", "mail", "spent")
+	t.expect(absent, "case", "mail", "filter", "spent")
 	t.tellStaff = t.facts["abuse"] == present
+}
+
+// changePool is the platform's word for a sale. No person has confirmed it, so it ends only permissions.
+func (t *truth) changePool() {
+	t.changeClient()
+	t.expect(absent, "mail", "spent")
+	t.tellStaff = t.hasAny("abuse", "case", "filter")
+}
+
+// mistakeOwner is a wrong owner from the platform, and its correction.
+func (t *truth) mistakeOwner() {
+	t.expect(absent, "mail")
+	t.leaveOpen("spent") // the used traffic is on the client's invoice, but the quota may count anew
+}
+
+func (t *truth) hasAny(facts ...string) bool {
+	return slices.ContainsFunc(facts, func(fact string) bool { return t.facts[fact] == present })
 }
 
 func (t *truth) correctAccount() {
@@ -207,18 +223,18 @@ func (t *truth) correctAccount() {
 }
 
 func (t *truth) moveService() {
-	if t.pools { // the panel changes the pool too, and the platform's word is a sale
-		t.sell()
+	if t.pools { // the panel changes the pool too
+		t.changePool()
 		return
 	}
 	t.changeClient()
-	t.tellStaff = t.setOwners && (t.facts["abuse"] == present || t.facts["case"] == present || t.facts["mail"] == present)
+	t.tellStaff = t.setOwners && t.hasAny("abuse", "case", "mail", "filter")
 }
 
 func (t *truth) takeOver() {
 	t.state = "active"
 	if t.pools {
-		t.sell()
+		t.changePool()
 		return
 	}
 	t.changeClient()
@@ -226,7 +242,7 @@ func (t *truth) takeOver() {
 		t.expect(absent, "mail")
 	}
 	t.leaveOpen("mail") // it ends with the owner, and there is no new one yet
-	t.tellStaff = t.setOwners && (t.facts["abuse"] == present || t.facts["case"] == present)
+	t.tellStaff = t.setOwners && t.hasAny("abuse", "case", "filter")
 }
 
 // newMachine is a new order for a new VM.
@@ -240,7 +256,7 @@ func (t *truth) newMachine(sameClient bool) {
 		return
 	}
 	t.expect(absent, "spent")
-	t.leaveOpen("mail", "quota", "home") // they were granted to this client, and stay if the VM has the old id
+	t.leaveOpen("mail", "filter", "quota", "home") // they were granted to this client, and stay if the VM has the old id
 	for _, fact := range []string{"abuse", "case"} {
 		if t.facts[fact] == present {
 			t.facts[fact] = presentOrAsked

@@ -118,6 +118,7 @@ func TestStoriesThatPassAlone(t *testing.T) {
 		{"proxmox", "own-order:same-id:vm-first spent"},
 		{"daily", "suspend same-customer +29m takeover:old-lapses"},
 		{"panel", "change-address:newcomer-off suspend:off"},
+		{"pools", "mail case wrong-owner"},
 		{"libvirt", "mail own-order:new-id:order-first +696h reorder"},
 	} {
 		t.Run(c.world+" "+c.title, func(t *testing.T) {

@@ -70,6 +70,7 @@ func Losses(from, to *fsm.View) []Loss {
 	c.lists()
 	c.exemptions()
 	c.blocks()
+	c.formerOwners()
 	c.objects()
 	c.promises()
 	c.guards()

@@ -89,7 +89,7 @@ func (c *comparison) owners() {
 		if known {
 			op := fsm.DeclareVM{ID: vm.ID, Owner: vm.Owner, Addresses: restored.Declared, DoNotBlockUntil: restored.DoNotBlockUntil}
 			c.keepKindOfChange(&op, vm, restored)
-			l.ops = []fsm.Op{op}
+			l.ops = append(c.enableFormerOwners(vm), op)
 		}
 		c.add(l, restored.Owner != "")
 	}
@@ -98,13 +98,37 @@ func (c *comparison) owners() {
 // keepKindOfChange keeps an op that carries over a VM's owner from being a sale by staff, unless the original change was one.
 func (c *comparison) keepKindOfChange(op *fsm.DeclareVM, vm, restored *fsm.VM) {
 	switch {
-	case !recordsKindOfChange(c.from), vm.Owner == restored.Owner, vm.Life != restored.Life, vm.SoldAt.After(restored.SoldAt):
+	case !recordsKindOfChange(c.from), vm.Owner == restored.Owner, vm.Life != restored.Life:
+	case vm.SoldAt.After(restored.SoldAt):
+		op.ByBilling = vm.SoldByPlatform // no person has confirmed either
 	case vm.Sale != nil && vm.Sale.Index > restored.Revision:
 		op.ByBilling = true
 	case vm.ServiceMove != nil:
 		op.ByBilling, op.SameService = true, true
 	default:
 		op.SameCustomer = true
+	}
+}
+
+// formerOwners finds the VMs that have kept filters or blocks of former owners, and would lack some of them in the restored state. It
+// must follow the blocks, which it refers to.
+func (c *comparison) formerOwners() {
+	if !c.backupIsStale {
+		return
+	}
+	for vm := range c.from.VMs("") {
+		kept := c.from.KeptBlocks(vm)
+		if len(kept) == 0 || c.vmIsObsolete(vm.ID) {
+			continue
+		}
+		restored, known := c.to.VM(vm.ID)
+		if known && restored.Owner == vm.Owner && ids(c.to.KeptBlocks(restored)) == ids(kept) {
+			continue
+		}
+		c.add(Loss{
+			What: fmt.Sprintf("VM %s (%s) has kept %s of a former owner, but not in the restored state", vm.ID, vm.Name, ids(kept)),
+			ops:  append(c.register(vm.ID), fsm.RestoreFormerOwners{ID: vm.ID, Owners: vm.FormerOwners}),
+		}, known && len(restored.FormerOwners) > 0)
 	}
 }
 

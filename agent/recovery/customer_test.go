@@ -2,6 +2,7 @@ package recovery
 
 import (
 	"fmt"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -204,6 +205,42 @@ func TestARestoreKeepsTheKindOfAChangeOfOwner(t *testing.T) {
 		}
 		if got, want := describe(backup), describe(now); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+// Each part of the history may be newer than the backup.
+func TestARestoreKeepsWhatAVMHasKeptOfFormerOwners(t *testing.T) {
+	address := netip.MustParsePrefix("192.0.2.9/32")
+	filter := func(target fsm.Target) fsm.Op {
+		return fsm.AddBlock{Target: target, Terms: fsm.Terms{From: &fsm.Senders{Prefixes: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}}}}
+	}
+	order := func(client string) fsm.Op {
+		return fsm.DeclareVM{ID: "vm2", Owner: client, OwnerOnly: true, ByBilling: true}
+	}
+	history := []fsm.Op{
+		fsm.DeclareVM{ID: "vm2", Owner: "ann", Addresses: []netip.Prefix{address}}, filter(fsm.Target{ToVM: "vm2"}),
+		filter(fsm.Target{ToAccount: "ann"}), fsm.AddBlock{Target: fsm.Target{Prefix: address}, WhileHeld: true}, order("bob"),
+		filter(fsm.Target{ToAccount: "bob"}), order("cy"),
+	}
+	describe := func(l *log) (all []string) {
+		vm, _ := l.view().VM("vm2")
+		for _, b := range l.view().KeptBlocks(vm) {
+			all = append(all, fmt.Sprintf("%s of %s, now with %s", b.Target, vm.FormerOwnerOf(b), vm.Owner))
+		}
+		return all
+	}
+	for saved := range history {
+		for _, format := range []uint32{fsm.Format, fsm.FormatOf(fsm.RestoreFormerOwners{}) - 1} {
+			if format < fsm.Format && saved > 4 { // it has recorded no former owner
+				continue
+			}
+			now, _ := states(t, history, nil)
+			_, backup := statesInFormat(t, format, history[:saved], nil)
+			restore(t, now, backup)
+			if got, want := describe(backup), describe(now); !slices.Equal(got, want) || len(want) != 4 {
+				t.Errorf("with %d ops in a backup of format %d: %q, want %q", saved, format, got, want)
+			}
 		}
 	}
 }

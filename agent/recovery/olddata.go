@@ -66,3 +66,13 @@ func (c *comparison) isInOldBlock(e *fsm.Exemption) bool {
 func recordsKindOfChange(v *fsm.View) bool {
 	return v.Format() >= fsm.FormatOf(fsm.DeclareVM{ByBilling: true})
 }
+
+// enableFormerOwners returns an op without an effect of its own, if the backup's format would let any change of a VM's owner end its
+// filters, and the old state's format does not. Like every op of a newer format, it raises that of the restored state.
+func (c *comparison) enableFormerOwners(vm *fsm.VM) []fsm.Op {
+	op := fsm.RestoreFormerOwners{ID: vm.ID}
+	if vm.HandedOver == 0 || c.to.Format() >= fsm.FormatOf(op) {
+		return nil
+	}
+	return []fsm.Op{op}
+}

@@ -39,6 +39,31 @@ func TestAChangeOfOwnerSaysWhatItEnds(t *testing.T) {
 	}
 }
 
+func TestConfirmingAnOwnerNamesTheFiltersThatEnd(t *testing.T) {
+	for _, c := range []struct {
+		flags, answer string
+		filters, kept int
+	}{
+		{"--new-customer", "n", 2, 2}, {"--new-customer", "y", 0, 0}, {"--owner bob", "", 2, 2}, {"--owner bob", "a", 0, 0},
+		{"--owner bob --same-customer", "n", 2, 2}, {"--owner bob --same-customer", "y", 1, 0},
+	} {
+		f := newPolicyFleet(t)
+		f.expect(cli.ExitOK, "vm set web --owner ann --same-customer", "")
+		f.expect(cli.ExitOK, "block add web --port ssh --except-from 203.0.113.9", "")
+		f.expect(cli.ExitOK, "block add ann --account --from 198.51.100.7", "")
+		f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "bob", OwnerOnly: true})
+		if out, _ := f.expect(cli.ExitOK, "vm show web", ""); !strings.Contains(out, "it has kept b1, b2 of a former owner") {
+			t.Error(out)
+		}
+		_, screen := f.onTerminal("vm set web "+c.flags, c.answer)
+		vm, _ := f.View().VM("vm-1")
+		filters, kept := len(f.View().FiltersOf(vm)), len(f.View().KeptBlocks(vm))
+		if filters != c.filters || kept != c.kept || !strings.Contains(screen, "198.51.100.7) no longer protects it") {
+			t.Errorf("%+v: %d filters, %d of them in question:\n%s", c, filters, kept, screen)
+		}
+	}
+}
+
 func TestAnExemptionNamesItsLastDay(t *testing.T) {
 	f := newPolicyFleet(t)
 	for _, c := range [][2]string{{"friday", "Friday"}, {"2035-01-05", "Thursday, 4 Jan"}} {

@@ -37,7 +37,7 @@ func (v *visit) addFilters() {
 
 func (v *visit) filterCard(b *fsm.Block, vms []*fsm.VM) card {
 	c := card{Title: v.namesOf(vms)}
-	if b.Target.ToAccount != "" {
+	if b.Target.ToAccount == v.account {
 		c.Title = v.texts.Text("page_all_your_vms")
 	}
 	// Names of lists are for the staff, and the sources of an attack may be addresses of other customers.
@@ -59,8 +59,9 @@ func (v *visit) filterCard(b *fsm.Block, vms []*fsm.VM) card {
 	return c
 }
 
-// isInherited reports whether a block was made for an earlier VM with the same id, which may have been another customer's.
+// isInherited reports whether a block was made for a former owner of the VM, or for an earlier VM with the same id, which may have been
+// another customer's.
 func isInherited(b *fsm.Block, vm *fsm.VM) bool {
 	number, _ := fsm.ParseBlockID(b.ID)
-	return b.Target.ToVM != "" && vm.Predecessor != nil && number <= vm.Predecessor.LastBlock
+	return vm.FormerOwnerOf(b) != "" || b.Target.ToVM != "" && vm.Predecessor != nil && number <= vm.Predecessor.LastBlock
 }

@@ -18,7 +18,7 @@ func TestThePageShowsFiltersAsFilters(t *testing.T) {
 	b := newBed(t)
 	ssh := []fsm.PortRange{{Protocol: 6, First: 22, Last: 22}}
 	b.Apply(fsm.AddBlock{Target: fsm.Target{ToVM: "web"}, Terms: fsm.Terms{From: sendersAt("203.0.113.7/32")}, Note: "ticket 7"})
-	b.Apply(fsm.AddBlock{Target: fsm.Target{ToAccount: "alice"},
+	b.Apply(fsm.AddBlock{Target: fsm.Target{ToAccount: "alice"}, PublicNote: "Dear Alice",
 		Terms: fsm.Terms{Kind: fsm.Ports, Ports: ssh, ExceptFrom: sendersAt("198.51.100.0/24")}})
 	b.Apply(fsm.AddBlock{Target: fsm.Target{ToVM: "db"}, Terms: fsm.Terms{From: sendersAt("203.0.113.66/32")}, Incident: "flood_in"})
 	b.shows("alice", "All your VMs and apps are online.", "Filters for incoming traffic", "Traffic from some addresses is filtered out.",
@@ -26,7 +26,9 @@ func TestThePageShowsFiltersAsFilters(t *testing.T) {
 		"!restricted")
 	b.shows("bob", "!Filters", "!203.0.113.7")
 
-	b.give("web", "bob", "192.0.2.1")
+	b.give("web", "bob", "192.0.2.1") // no person confirms it
+	b.shows("bob", "Filters for incoming traffic", "TCP 22 (SSH)", "!203.0.113.7", "!198.51.100.0", "!Dear Alice")
+	b.ApplyAsStaff(fsm.DeclareVM{ID: "web", Owner: "bob", OwnerOnly: true, NewCustomer: true})
 	b.shows("bob", "!Filters", "!203.0.113.7")
 }
 

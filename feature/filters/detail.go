@@ -21,15 +21,16 @@ type peerBlocks struct {
 }
 
 type peerBlock struct {
-	Block      string      `json:"block"`
-	Target     wire.Target `json:"target" doc:"to_vm, to_account or all_vms"`
-	Reason     string      `json:"reason"`
-	What       string      `json:"what" example:"no packets from 203.0.113.7"`
-	Effect     wire.Effect `json:"effect"`
-	StartsAt   time.Time   `json:"starts_at,omitzero" doc:"When it starts or returns; absent if it is active"`
-	EndsAt     time.Time   `json:"ends_at,omitzero"`
-	Applies    bool        `json:"applies" doc:"False if the block is on all VMs, and the VM is exempt or protected"`
-	NotInForce string      `json:"not_in_force,omitempty" hide:"quotes" doc:"Why the packets pass although the block applies"`
+	Block       string      `json:"block"`
+	Target      wire.Target `json:"target" doc:"to_vm, to_account or all_vms"`
+	Reason      string      `json:"reason"`
+	What        string      `json:"what" example:"no packets from 203.0.113.7"`
+	Effect      wire.Effect `json:"effect"`
+	StartsAt    time.Time   `json:"starts_at,omitzero" doc:"When it starts or returns; absent if it is active"`
+	EndsAt      time.Time   `json:"ends_at,omitzero"`
+	FormerOwner string      `json:"former_owner,omitempty" doc:"The account for which it was made, if the VM has left that without a person's confirmation"`
+	Applies     bool        `json:"applies" doc:"False if the block is on all VMs, and the VM is exempt or protected"`
+	NotInForce  string      `json:"not_in_force,omitempty" hide:"quotes" doc:"Why the packets pass although the block applies"`
 }
 
 // detail returns nil if no open filter is on the VM, on its account or on all VMs.
@@ -43,6 +44,7 @@ func detail(ctx context.Context, f api.Fleet, vm *fsm.VM) *peerBlocks {
 	for _, b := range blocks {
 		one := peerBlock{Block: b.ID, Target: api.WireTarget(b.Target), Reason: b.Reason, EndsAt: b.EndsAt, Applies: !view.SparedFrom(b, vm)}
 		one.Effect, one.What = api.EffectOf(b)
+		one.FormerOwner = vm.FormerOwnerOf(b)
 		switch p, passive := view.Passive(vm.Node); {
 		case b.State == fsm.BlockPending:
 			one.StartsAt = b.StartsAt
@@ -65,6 +67,8 @@ func describe(document json.RawMessage, date func(time.Time) string) (facts []fe
 		switch {
 		case !b.Applies:
 			text = fmt.Sprintf("exempt from %s (%s)", b.Block, b.What)
+		case b.FormerOwner != "":
+			text = fmt.Sprintf("%s, kept from its former owner %s (%s)", b.What, b.FormerOwner, b.Block)
 		case b.Target.AllVMs:
 			text = fmt.Sprintf("%s, as for all VMs (%s)", b.What, b.Block)
 		case b.Target.ToAccount != "":

@@ -50,8 +50,12 @@ func findInherited(view *fsm.View, history *tenancy.History, blocks *addressBloc
 	found := map[string]bool{}
 	for _, changes := range history.All() {
 		current := &changes[len(changes)-1]
+		vm, known := view.VM(current.VM)
 		for _, address := range current.Addresses {
 			for _, b := range blocks.on(view, address) {
+				if known && vm.FormerOwnerOf(b) != "" { // vm_changed_client asks about it
+					continue
+				}
 				if earlier, ok := earlierHolder(view, history, b, current); ok && !b.Excepts(fsm.Target{Prefix: address}) {
 					found[fmt.Sprintf("block %s on %s dates from %s, but now applies to %s", b.ID, b.Target, earlier, holder(current))] = true
 				}

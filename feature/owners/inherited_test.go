@@ -40,6 +40,8 @@ func (b *bed) play(steps string) {
 		case "renumber":
 			b.RunVM(words[1], words[1], "n1", "203.0.113.99")
 		case "sell":
+			b.ApplyAsStaff(fsm.DeclareVM{ID: words[1], Owner: words[2]})
+		case "tag": // the platform names an owner
 			b.sell(words[1], words[2])
 		case "remove":
 			b.Apply(fsm.ObserveVM{ID: words[1], Node: "n1", Phase: fsm.PhaseRemoved, Epoch: 1})
@@ -72,6 +74,7 @@ func TestBlocksOnAnAddressThatChangesHands(t *testing.T) {
 		"a sale":                       {owned, "sell a bob", otherCustomer},
 		"the next customer":            {owned, "remove a, run b, sell b bob", otherCustomer},
 		"the next customer is early":   {owned, "run b, sell b bob, remove a", otherCustomer},
+		"a corrected wrong owner":      {owned, "tag a bob, tag a ann", sameCustomer},
 		"a deletion":                   {owned, "remove a", sameCustomer},
 		"a reinstall":                  {owned, "remove a, run b, sell b ann", sameCustomer},
 		"a VM without an owner yet":    {owned, "remove a, run b", unknownCustomer},
@@ -110,6 +113,18 @@ func TestBlocksOnAnAddressThatChangesHands(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestAKeptBlockRaisesNoSecondQuestion(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBed(t)
+		b.play("run a, sell a ann")
+		id := b.Apply(fsm.AddBlock{Target: contestedTarget(), WhileHeld: true}).Block.ID
+		b.play("tag a bob")
+		if block, _ := b.View().Block(id); block.State.Over() || b.inherited() != "" {
+			t.Errorf("the block is %s, and the problem is %q", block.State, b.inherited())
+		}
+	})
 }
 
 func TestWhileHeldAndReusedIDs(t *testing.T) {

@@ -17,10 +17,11 @@ func New() feature.Feature {
 	return feature.Feature{Name: "owners", Describe: describe, New: func(n feature.Node) feature.Parts {
 		rec := &recorder{node: n}
 		p, overrule := &past{}, &overruler{node: &n}
-		inherited := &inheritedBlocks{node: &n, reader: &p.Reader}
+		inherited, moved := &inheritedBlocks{node: &n, reader: &p.Reader}, &movedAddresses{node: &n}
 		return feature.Parts{
 			Leading: []feature.Loop{
 				{Name: "history", Run: rec.Run}, {Name: "declared addresses", Run: overrule.run}, {Name: "inherited blocks", Run: inherited.run},
+				{Name: "moved addresses", Run: moved.run},
 			},
 			Problems: []feature.Problem{{
 				Code: "owners_unrecorded", Severity: fsm.Warning, After: time.Minute,
@@ -34,6 +35,10 @@ func New() feature.Feature {
 				Code: "block_inherited", Severity: fsm.Warning,
 				Advice: "Lift the block. If it is meant for the new holder too, add it again first. If the VM has no owner yet, set it.",
 				Look:   inherited.problem,
+			}, {
+				Code: "blocked_address_moved", Severity: fsm.Warning,
+				Advice: "If both VMs are one customer's, block the address again. Otherwise block the first VM if that is still needed, or set its owner.",
+				Look:   moved.problem,
 			}},
 			Extras:   feature.Extras{feature.History{Past: p}},
 			VMDetail: api.Detail(p.detail),

@@ -289,7 +289,7 @@ func TestASaleEndsTheCase(t *testing.T) {
 	inBed(t, func(t *testing.T, b *bed) {
 		b.connects("vm-1", time.Time{}, 1000)
 		r := b.add(logLine("192.0.2.1", 10*time.Minute))
-		b.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "buyer"})
+		b.ApplyAsStaff(fsm.DeclareVM{ID: "vm-1", Owner: "buyer"})
 		time.Sleep(time.Minute)
 		if i := b.caseOf(r); i.Ended == nil || i.Owner != "alice" {
 			t.Errorf("%+v", i)
@@ -334,7 +334,7 @@ func TestReportsStayOutOfTheLog(t *testing.T) {
 				t.Errorf("operators can read the text of a notice of child abuse: %s", data)
 			}
 		}
-		b.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "buyer"}) // ends the cases, which would be watched for days
+		b.ApplyAsStaff(fsm.DeclareVM{ID: "vm-1", Owner: "buyer"}) // ends the cases, which would be watched for days
 		b.call(http.MethodPatch, settingsPath, `{"keep_days":2}`, nil)
 		time.Sleep(50 * time.Hour)
 		if left, _ := filepath.Glob(filepath.Join(b.dir, "reports/*.json")); len(files) != 201 || len(left) != 1 { // the notice

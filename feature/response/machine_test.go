@@ -20,7 +20,7 @@ func TestAResponseFollowsOnlyAnOpenCaseToANewID(t *testing.T) {
 		{"the case is closed", func(f *fleet) { f.incident("c1", "vm-1", "", true) }, "vm-1"},
 		{"the new VM is sold", func(f *fleet) {
 			f.changeIncident("c1", func(i *incident.Incident) { i.VM, i.Case.MovedAt = "vm-2", time.Now() })
-			f.Apply(fsm.DeclareVM{ID: "vm-2", Owner: "bob"})
+			f.ApplyAsStaff(fsm.DeclareVM{ID: "vm-2", Owner: "bob"})
 		}, "vm-1"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -100,7 +100,7 @@ func TestAPolicyForAllKindsLeavesReportsOut(t *testing.T) {
 func TestTheDeadlineDoesNotHitTheBuyer(t *testing.T) {
 	leading(t, reported, func(t *testing.T, f *fleet) {
 		f.report(incident.Case{Check: incident.Confirmed})
-		f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "buyer"})
+		f.ApplyAsStaff(fsm.DeclareVM{ID: "vm-1", Owner: "buyer"})
 		time.Sleep(3 * time.Hour)
 		want(t, "after the deadline", f.blocks("vm-1"), "")
 	})
@@ -111,9 +111,18 @@ func TestASaleLiftsTheBlocksOfACase(t *testing.T) {
 		f.report(incident.Case{Check: incident.Confirmed})
 		time.Sleep(2 * time.Hour)
 		want(t, "after the deadline", f.blocks("vm-1"), "ports active 1320m")
-		f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "buyer"})
+		f.ApplyAsStaff(fsm.DeclareVM{ID: "vm-1", Owner: "buyer"})
 		f.incident("c1", "vm-1", "report_guessing", true)
 		want(t, "after the sale", f.blocks("vm-1"), "ports lifted 1320m")
+	})
+}
+
+func TestAWrongOwnerFromThePlatformLiftsNoBlockOfACase(t *testing.T) {
+	leading(t, reported, func(t *testing.T, f *fleet) {
+		f.report(incident.Case{Check: incident.Confirmed})
+		f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "typo"})
+		time.Sleep(2 * time.Hour)
+		want(t, "after the deadline", f.blocks("vm-1"), "ports active 1320m")
 	})
 }
 

@@ -73,7 +73,7 @@ func (b *belongings) permissions(vm *fsm.VM) (names []string) {
 	if len(b.view.MovableExemptions(vm.ID)) > 0 {
 		names = append(names, "exemptions")
 	}
-	if len(b.view.MovableFilters(vm.ID)) > 0 {
+	if len(b.view.MovableFilters(vm.ID))+len(b.view.KeptBlocks(vm)) > 0 {
 		names = append(names, "filters")
 	}
 	return names
@@ -86,10 +86,12 @@ func (b *belongings) matters(gone, heir *fsm.VM) bool {
 	return lacks.any() || hasHome && !otherCustomer(gone, heir)
 }
 
-// otherCustomer reports whether two VMs have different owners. An owner who was removed still counts.
+// otherCustomer reports whether two VMs have different owners. An owner who was removed still counts. If the first VM has kept
+// blocks of the second one's owner, its own may be a mistake.
 func otherCustomer(a, b *fsm.VM) bool {
 	ofA, ofB := cmp.Or(a.Owner, a.LastOwner), cmp.Or(b.Owner, b.LastOwner)
-	return ofA != "" && ofB != "" && ofA != ofB
+	mistaken := slices.ContainsFunc(a.FormerOwners, func(f fsm.FormerOwner) bool { return f.Account == ofB && len(f.Blocks) > 0 })
+	return ofA != "" && ofB != "" && ofA != ofB && !mistaken
 }
 
 // declare adds the fields of the VM itself to a lack.

@@ -32,7 +32,8 @@ func TestEveryFieldOfAVMFollowsOrNot(t *testing.T) {
 	observed := []string{"ID", "Name", "Kind", "Fingerprint", "Devices", "Label", "OwnerLabel", "Assignments", "Overruled",
 		"NICs", "Node", "Destination", "State", "Migration", "GoneAt", "Epoch", "Revision",
 		"Life", "IDReusedAt", "Predecessor", "Sale", "LastOwner", "LastMACs", "ArchivedAt", "OriginalID", "Settings",
-		"AppearedAt", "SoldAt", "ServiceMove"}
+		"AppearedAt", "SoldAt", "ServiceMove", "HandedOver", "SoldByPlatform",
+		"FormerOwners"} // see TestAReinstalledVMKeepsTheFiltersOfAFormerOwner
 	run(t, func(b *bed) {
 		b.call("PUT", "/v1/successors", `{"follow":["name"]}`, 200)
 		b.see("old", "web", 1, "192.0.2.1")

@@ -2,6 +2,7 @@ package successor
 
 import (
 	"cmp"
+	"slices"
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
@@ -46,20 +47,64 @@ func renewedByPolicy(view *fsm.View, b *fsm.Block) bool {
 	return false
 }
 
-// movedWithService names the VMs that have taken a restriction or a permission to another client, "" if there are none. Only staff know
-// whether two client records were merged, or the VM was sold.
-func movedWithService(view *fsm.View) string {
+// changedClient names the VMs that have taken a restriction, a filter or a permission to another client, "" if there are none. Only staff
+// know whether the owner is wrong, two client records were merged, or the VM was sold.
+func changedClient(view *fsm.View) string {
 	var found text.Findings
 	for vm := range view.VMs("") {
-		if vm.ServiceMove == nil || !isThere(vm) {
+		if vm.ServiceMove == nil && len(vm.FormerOwners) == 0 || !isThere(vm) {
 			continue
 		}
-		if kept := keptInMove(view, vm); len(kept) > 0 {
-			found.Add(vm.ID, "VM %s went from %s to %s with its service, and has kept %s",
-				vm.ID, vm.ServiceMove.Seller, cmp.Or(vm.Owner, vm.LastOwner), strings.Join(kept, ", "))
+		from, kept := keptUnconfirmed(view, vm)
+		to, how := cmp.Or(vm.Owner, "no owner"), "without a person's confirmation"
+		if vm.ServiceMove != nil {
+			to, how, kept = cmp.Or(vm.Owner, vm.LastOwner), "with its service", append(kept, keptInMove(view, vm)...)
+			from = appendOnce(from, vm.ServiceMove.Seller)
+		}
+		if len(kept) > 0 {
+			found.Add(vm.ID, "VM %s went from %s to %s %s, and has kept %s", vm.ID, strings.Join(from, " and "), to, how, strings.Join(kept, ", "))
 		}
 	}
 	return found.String()
+}
+
+// keptUnconfirmed names what a VM has kept of its former owners, and those owners.
+func keptUnconfirmed(view *fsm.View, vm *fsm.VM) (from, kept []string) {
+	for _, b := range view.KeptBlocks(vm) {
+		from = appendOnce(from, vm.FormerOwnerOf(b))
+		switch {
+		case b.Target.ToAccount != "":
+			kept = append(kept, "filter "+b.ID+" of account "+b.Target.ToAccount)
+		case b.IsFilter():
+			kept = append(kept, "filter "+b.ID)
+		default:
+			kept = append(kept, "block "+b.ID+" on "+b.Target.String())
+		}
+	}
+	return from, kept
+}
+
+func appendOnce(all []string, one string) []string {
+	if slices.Contains(all, one) {
+		return all
+	}
+	return append(all, one)
+}
+
+// mayChangeKept reports whether an event can give a VM something of a former owner: a change of owner, a new filter, or an undo.
+func mayChangeKept(view *fsm.View, e *fsm.Event) bool {
+	switch b := e.Block; {
+	case b == nil:
+		return e.VM != nil && len(e.VM.FormerOwners) > 0
+	case b.Target.ToAccount == "":
+		return b.Override != nil && (b.Target.ToVM != "" || b.Holder != nil)
+	}
+	for vm := range view.Receivers(e.Block.Target) {
+		if vm.Owner != e.Block.Target.ToAccount {
+			return true
+		}
+	}
+	return false
 }
 
 func keptInMove(view *fsm.View, vm *fsm.VM) (kept []string) {
@@ -69,8 +114,8 @@ func keptInMove(view *fsm.View, vm *fsm.VM) (kept []string) {
 		}
 	}
 	for _, b := range view.MovableFilters(vm.ID) {
-		if b.Revision <= vm.ServiceMove.Index {
-			kept = append(kept, "block "+b.ID)
+		if b.Revision <= vm.ServiceMove.Index && vm.HandedOver == 0 { // a move before format 19; KeptBlocks has those of later ones
+			kept = append(kept, "filter "+b.ID)
 		}
 	}
 	for _, e := range view.ExemptionsOn(fsm.Target{VM: vm.ID}) {

@@ -2,6 +2,8 @@ package successor
 
 import (
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
@@ -16,8 +18,75 @@ func TestStaffAreToldIfAVMTakesPermissionToSpoofToAnotherClient(t *testing.T) {
 		state.Apply(fsm.ObserveVM{ID: "web", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
 		state.Apply(fsm.DeclareVM{ID: "web", Owner: "ann", SourceGuard: setting})
 		state.Apply(fsm.DeclareVM{ID: "web", Owner: "bob", OwnerOnly: true, ByBilling: true, SameService: true})
-		if got := movedWithService(state.View()); got != want {
+		if got := changedClient(state.View()); got != want {
 			t.Errorf("with the setting %q, the problem is %q, want %q", setting, got, want)
 		}
+	}
+}
+
+func (b *bed) filter(target fsm.Target) string {
+	return b.block("user:staff", fsm.AddBlock{Target: target, Terms: fsm.Terms{From: &fsm.Senders{Prefixes: prefixes("203.0.113.7/32")}}})
+}
+
+// tag is the platform's report of an owner.
+func (b *bed) tag(vm, owner string) {
+	b.Apply(fsm.DeclareVM{ID: vm, Owner: owner, OwnerOnly: true})
+	synctest.Wait()
+}
+
+func (b *bed) wantQuestion(want string) {
+	b.t.Helper()
+	time.Sleep(2 * lookEvery) // virtual
+	synctest.Wait()
+	if got, _ := b.work.moved.Load().(string); got != want {
+		b.t.Errorf("the problem is %q, want %q", got, want)
+	}
+}
+
+func TestStaffAreAskedWhileAVMKeepsSomethingOfAFormerOwner(t *testing.T) {
+	run(t, func(b *bed) {
+		b.see("web", "web", 1, "192.0.2.1")
+		b.tag("web", "ann")
+		own, ofAccount := b.filter(fsm.Target{ToVM: "web"}), b.filter(fsm.Target{ToAccount: "ann"})
+		onAddress := b.block("user:staff", fsm.AddBlock{Target: fsm.Target{Prefix: prefixes("192.0.2.1/32")[0]}, WhileHeld: true})
+		const question = "VM web went from ann to bob without a person's confirmation, and has kept "
+		b.tag("web", "bob")
+		b.wantQuestion(question + "filter b1, filter b2 of account ann, block b3 on 192.0.2.1")
+		b.tag("web", "ann")
+		b.wantQuestion("")
+		b.tag("web", "bob")
+		for _, id := range []string{own, ofAccount, onAddress} {
+			b.Apply(fsm.LiftBlock{ID: id})
+		}
+		b.wantQuestion("")
+		b.Apply(fsm.UndoUnblock{ID: own})
+		b.wantQuestion(question + "filter b1")
+		b.Apply(fsm.LiftBlock{ID: own})
+		b.wantQuestion("")
+		b.filter(fsm.Target{ToAccount: "ann"})
+		b.wantQuestion(question + "filter b4 of account ann")
+	})
+}
+
+func TestAReinstalledVMKeepsTheFiltersOfAFormerOwner(t *testing.T) {
+	for owner, question := range map[string]string{
+		"bob": "VM new went from ann to bob without a person's confirmation, and has kept filter b1, filter b2 of account ann",
+		"ann": "", // the reinstallation corrects the owner
+	} {
+		run(t, func(b *bed) {
+			b.call("PUT", "/v1/successors", `{"follow":["name"]}`, 200)
+			b.see("old", "web", 1, "192.0.2.1")
+			b.tag("old", "ann")
+			b.filter(fsm.Target{ToVM: "old"})
+			b.filter(fsm.Target{ToAccount: "ann"})
+			b.tag("old", "bob")
+			b.remove("old")
+			b.Apply(fsm.DeclareVM{ID: "new", Owner: owner})
+			b.see("new", "web", 2, "192.0.2.1")
+			b.wantQuestion(question)
+			if heir, _ := b.View().VM("new"); len(b.View().FiltersOf(heir)) != 2 {
+				b.t.Errorf("the new VM of %s has the filters %v", owner, b.View().FiltersOf(heir))
+			}
+		})
 	}
 }

@@ -42,7 +42,8 @@ func reusedIDs(view *fsm.View, now time.Time) (out []Successor) {
 		if len(p.Declared) > 0 {
 			s.Settings = append(s.Settings, "declared addresses")
 		}
-		if slices.ContainsFunc(view.MovableFilters(vm.ID), func(b *fsm.Block) bool { return isUpTo(b, p.LastBlock) }) {
+		isEarlier := func(b *fsm.Block) bool { return isUpTo(b, p.LastBlock) }
+		if slices.ContainsFunc(view.MovableFilters(vm.ID), isEarlier) || slices.ContainsFunc(view.KeptBlocks(vm), (*fsm.Block).IsFilter) {
 			s.Settings = append(s.Settings, "filters")
 		}
 		for _, ref := range p.Settings {

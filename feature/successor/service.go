@@ -64,7 +64,7 @@ func needsAnswer(view *fsm.View, gone *fsm.VM) bool {
 
 // hasPermission reports whether staff have granted a VM something that a sale would end.
 func hasPermission(view *fsm.View, vm *fsm.VM) bool {
-	movable := len(view.MovableExemptions(vm.ID)) + len(view.MovableFilters(vm.ID))
+	movable := len(view.MovableExemptions(vm.ID)) + len(view.MovableFilters(vm.ID)) + len(view.KeptBlocks(vm))
 	return movable > 0 || maySpoof(vm) || slices.ContainsFunc(objects.SettingsOf(view, vm.ID), endsOnSale)
 }
 

@@ -28,7 +28,7 @@ func New() feature.Feature {
 				Look:   func(time.Time) string { text, _ := w.sold.Load().(string); return text },
 			}, {
 				Code: "vm_changed_client", Severity: fsm.Warning,
-				Advice: "If both accounts are one customer, run palisade vm set VM --owner ACCOUNT --same-customer. Otherwise end what was meant for the former client.",
+				Advice: "If the owner is wrong, correct it in the platform or in billing. If both accounts are one customer, run palisade vm set VM --owner ACCOUNT --same-customer. Otherwise run palisade vm set VM --new-customer, which names the filters and blocks on addresses that it ends, and end the rest of what was meant for the former client.",
 				Look:   func(time.Time) string { text, _ := w.moved.Load().(string); return text },
 			}},
 			Routes: w.routes(),

@@ -31,7 +31,7 @@ type worker struct {
 	memory *memory
 	open   atomic.Value // the text of the problem, a string
 	sold   atomic.Value // the result of soldWhileBlocked
-	moved  atomic.Value // the result of movedWithService
+	moved  atomic.Value // the result of changedClient
 
 	undecided atomic.Bool // a question is open
 	resting   atomic.Bool // the checks at lookEvery have stopped until the state changes
@@ -48,7 +48,8 @@ func (w *worker) run(ctx context.Context) error {
 
 // concerns reports whether an event must start a round at once. A new service may free a customer who is cut off.
 func (w *worker) concerns(e *fsm.Event) bool {
-	return w.resting.Load() || w.undecided.Load() && syncstate.ChangesService(e) || syncstate.MayPassService(e)
+	return w.resting.Load() || w.undecided.Load() && syncstate.ChangesService(e) || syncstate.MayPassService(e) ||
+		mayChangeKept(w.node.View(), e)
 }
 
 // reconcile runs a round, and updates the problem once nothing is left to change.
@@ -62,7 +63,7 @@ func (w *worker) reconcile(ctx context.Context) (time.Duration, error) {
 	view := w.node.View()
 	all := successors(&belongings{view}, now)
 	w.open.Store(problem(all, now))
-	sold, moved := soldWhileBlocked(view), movedWithService(view)
+	sold, moved := soldWhileBlocked(view), changedClient(view)
 	w.moved.Store(moved)
 	w.sold.Store(sold)
 	due, undecided := nextDeadline(view, all, now)

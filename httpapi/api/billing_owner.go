@@ -38,7 +38,7 @@ func (p *MistakeCheck) OwnerRefusal(vm *fsm.VM, owner string, sameService bool) 
 		}
 	}
 	if !sameService && holdsBlockedAddress(v, vm) { // with its service, the VM takes the block along
-		field := wire.FieldError{Location: "body.owner", Message: "would end a block on an address of the VM", Value: owner}
+		field := wire.FieldError{Location: "body.owner", Message: "would take a blocked address from its holder", Value: owner}
 		return ProblemAt(wire.CodeForbidden, field, "an address of VM %s is blocked while its owner has it; %s",
 			vm.ID, TooNarrow(c, "to change the owner", Covering(fsm.ScopeOperator)))
 	}
@@ -94,7 +94,8 @@ func endsRestriction(v *fsm.View, vm *fsm.VM, sameService bool) string {
 	return ""
 }
 
-// holdsBlockedAddress reports whether a sale of the VM would end a block on one of its addresses, see fsm.Block.Holder.
+// holdsBlockedAddress reports whether an address of a VM is blocked while its owner has it, see fsm.Block.Holder. Another owner would
+// end such a block, or be cut off by it until staff decide.
 func holdsBlockedAddress(v *fsm.View, vm *fsm.VM) bool {
 	owner := vm.ConfirmedOwner()
 	return owner != "" && slices.ContainsFunc(vm.HeldAddresses(), func(p netip.Prefix) bool {

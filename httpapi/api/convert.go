@@ -157,7 +157,7 @@ func (s *Shared) WireVM(v *fsm.View, vm *fsm.VM, scope fsm.Scope, members []*rec
 			out.Blocks = append(out.Blocks, e.Block.ID)
 		}
 	}
-	out.OtherReasons = len(out.Blocks) < len(r.Effects)
+	out.OtherReasons, out.KeptBlocks = len(out.Blocks) < len(r.Effects), keptBlocks(v, vm, scope)
 	out.Restriction = s.verdict(&Question{View: v, Target: fsm.Target{VM: vm.ID}, Scope: scope, Members: members}, r, []*fsm.VM{vm})
 	if st, ok := s.Opts.Backend.Sighting(vm.ID); ok && st.Epoch > vm.Epoch && st.Node != vm.Node {
 		out.Sighting = &wire.Sighting{Node: st.Node, Phase: string(st.Phase), Epoch: st.Epoch, At: st.At}

@@ -329,7 +329,18 @@ func (f *Fleet) Proposals() []fsm.Command {
 // Apply proposes an op as the node n1, without the API. It ends the test if the op fails.
 func (f *Fleet) Apply(op fsm.Op) fsm.Result {
 	f.t.Helper()
-	r, err := f.Propose(context.Background(), fsm.Command{Actor: "node:n1", Op: op})
+	return f.applyAs("node:n1", op)
+}
+
+// ApplyAsStaff is Apply for an op that a person proposes, such as a sale.
+func (f *Fleet) ApplyAsStaff(op fsm.Op) fsm.Result {
+	f.t.Helper()
+	return f.applyAs("user:staff", op)
+}
+
+func (f *Fleet) applyAs(actor string, op fsm.Op) fsm.Result {
+	f.t.Helper()
+	r, err := f.Propose(context.Background(), fsm.Command{Actor: actor, Op: op})
 	if err != nil || r.Err != nil {
 		f.t.Fatalf("apply %T: %v, %v", op, err, r.Err)
 	}

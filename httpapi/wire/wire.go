@@ -203,6 +203,7 @@ type VM struct {
 	Life             uint64            `json:"life,omitempty" doc:"Changes when the id goes to another customer's VM. Missing for VMs that were registered before version 0.7"`
 	OriginalID       string            `json:"original_id,omitempty" doc:"The id that an archived VM had before another customer's VM got it"`
 	OwnerUnconfirmed bool              `json:"owner_unconfirmed,omitempty" doc:"It has the id of an earlier VM, whose blocks and settings apply until an owner or a person decides; see GET /v1/successors"`
+	KeptBlocks       []string          `json:"kept_blocks,omitempty" nullable:"false" doc:"Ids of the filters, and of the blocks on its addresses, that it has kept through a change of owner that no person has confirmed; see same_customer and new_customer. Callers with the role billing get none"`
 	Absent           bool              `json:"absent,omitempty" doc:"It is gone, but does not count as deleted: it may be shelved or powered off"`
 	Epoch            uint64            `json:"epoch"`
 	Revision         uint64            `json:"revision" doc:"Log index of the last change; the ETag"`
@@ -226,14 +227,15 @@ type VM struct {
 	GuardedSource *SourceGuard  `json:"guarded_source,omitempty" doc:"State of the anti-spoofing, if that is on; only in responses about a single VM"`
 	SynProxy      *SynProxy     `json:"syn_proxy,omitempty" doc:"The ports on which its node responses connection requests for it; only in responses about a single VM"`
 	Details       Details       `json:"details,omitempty" doc:"What features say about it, by the name of the feature; only in responses about a single VM"`
-	Warning       string        `json:"warning,omitempty" doc:"Only in the response to a write that replaces or removes the owner: what that ends"`
+	Warning       string        `json:"warning,omitempty" doc:"Only in the response to a write that replaces, removes or confirms the owner: what that ends"`
 	OwnerEffects  []OwnerEffect `json:"owner_effects,omitempty" nullable:"false" doc:"The parts of warning, for programs. Callers with the role billing get none"`
 }
 
 // OwnerEffect is something that ends or begins because a VM's owner changes.
 type OwnerEffect struct {
-	Kind string `json:"kind" doc:"What ends: exemption, setting, block or usage. new_block begins to apply"`
-	ID   string `json:"id,omitempty" doc:"The id of the exemption or block, or the name of the setting"`
+	Kind   string  `json:"kind" doc:"What ends: exemption, setting, block, filter or usage. new_block and new_filter begin to apply"`
+	ID     string  `json:"id,omitempty" doc:"The id of the exemption or block, or the name of the setting"`
+	Effect *Effect `json:"effect,omitempty" doc:"What the filter does"`
 }
 
 // Details are the documents that features add to an answer, by the name of the feature. The OpenAPI document has their types.
@@ -273,6 +275,7 @@ type VMRequest struct {
 	DoNotBlockUntil time.Time `json:"do_not_block_until,omitzero" doc:"Blocks with the reason unpaid that start before this time are refused. Only the role admin can change it"`
 	SourceGuard     string    `json:"source_guard,omitempty" enum:"on,off,inherit,report" doc:"Anti-spoofing: whether it can only use its registered addresses. report: only record what on would drop. If absent, it stays as it is. Only the role admin can change it"`
 	SameCustomer    bool      `json:"same_customer,omitempty" doc:"The new owner is the same customer, so the VM keeps its exemptions and settings"`
+	NewCustomer     bool      `json:"new_customer,omitempty" doc:"Confirms that the owner is another customer than the former ones, which ends what is in kept_blocks"`
 }
 
 // Node is a peer of the fleet on a virtualization host.

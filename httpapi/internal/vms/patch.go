@@ -19,6 +19,7 @@ type VMPatchRequest struct {
 	Name            string             `json:"name,omitempty" maxLength:"255" doc:"Empty keeps the name"`
 	Owner           patched[string]    `json:"owner,omitzero" maxLength:"255" doc:"Account; null or empty removes it"`
 	SameCustomer    bool               `json:"same_customer,omitempty" doc:"The new owner is the same customer, so the VM keeps its exemptions and settings"`
+	NewCustomer     bool               `json:"new_customer,omitempty" doc:"Confirms that the owner is another customer than the former ones, which ends what is in kept_blocks"`
 	Addresses       patched[[]string]  `json:"addresses,omitzero" doc:"Replaces the declared addresses and prefixes; at most 1024"`
 	DoNotBlockUntil patched[time.Time] `json:"do_not_block_until,omitzero" doc:"As in PUT; null removes it. Only the role admin can change it"`
 	SourceGuard     string             `json:"source_guard,omitempty" enum:"on,off,inherit,report" doc:"Anti-spoofing, as in PUT. Only the role admin can change it"`
@@ -61,7 +62,7 @@ func (s *Resource) patchVM(ctx context.Context, in *patchVMInput) (*api.ObjectOu
 		return nil, api.NotBillable(c, fsm.ScopeOperator, "body", nil)
 	}
 	put := &putVMInput{WriteInput: in.WriteInput, ForceInput: in.ForceInput, MatchInput: in.MatchInput, ID: vm.ID, Body: wire.VMRequest{
-		Name: b.Name, Owner: b.Owner.value, SameCustomer: b.SameCustomer, Addresses: b.Addresses.value,
+		Name: b.Name, Owner: b.Owner.value, SameCustomer: b.SameCustomer, NewCustomer: b.NewCustomer, Addresses: b.Addresses.value,
 		DoNotBlockUntil: b.DoNotBlockUntil.value, SourceGuard: b.SourceGuard,
 	}}
 	kept := fsm.DeclareVM{KeepOwner: !b.Owner.given, KeepAddresses: !b.Addresses.given, KeepDoNotBlock: !b.DoNotBlockUntil.given}

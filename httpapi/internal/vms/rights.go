@@ -88,6 +88,8 @@ func mayOwn(c *api.Caller, vm *fsm.VM, op *fsm.DeclareVM) *wire.Problem {
 	switch {
 	case op.SameCustomer:
 		return api.NotBillable(c, fsm.ScopeOperator, "body.same_customer", true)
+	case op.NewCustomer:
+		return api.NotBillable(c, fsm.ScopeOperator, "body.new_customer", true)
 	case op.Name != "" && op.Name != vm.Name:
 		return api.NotBillable(c, fsm.ScopeOperator, "body.name", op.Name)
 	case len(op.Addresses) > 0 && !sameAddresses(op.Addresses, vm.Declared):

@@ -217,9 +217,10 @@ func (s *Resource) declare(ctx context.Context, in *putVMInput, kept fsm.Declare
 		ID: id, Name: in.Body.Name, Owner: text.Trim(in.Body.Owner), DoNotBlockUntil: in.Body.DoNotBlockUntil,
 		SourceGuard: fsm.AntiSpoofing(in.Body.SourceGuard), IfRevision: rev, Addresses: make([]netip.Prefix, 0, len(in.Body.Addresses)),
 		SameCustomer: in.Body.SameCustomer, KeepOwner: kept.KeepOwner, KeepAddresses: kept.KeepAddresses, KeepDoNotBlock: kept.KeepDoNotBlock,
+		NewCustomer: in.Body.NewCustomer,
 	}
-	if op.SameCustomer && op.Owner == "" {
-		return nil, api.RefuseField("body.same_customer", true, "needs the customer's account as the owner")
+	if p := checkCustomer(&op); p != nil {
+		return nil, p
 	}
 	fields := api.Fields{
 		"id":          api.At("path.id", in.ID),
@@ -238,6 +239,9 @@ func (s *Resource) declare(ctx context.Context, in *putVMInput, kept fsm.Declare
 	}
 	before := s.Opts.Backend.View()
 	if p := s.mayDeclare(ctx, before, &op); p != nil {
+		return nil, p
+	}
+	if p := s.checkPlatformOwner(ctx, before, &op); p != nil {
 		return nil, p
 	}
 	res, err := s.Propose(ctx, in.With(in.ForceInput), op, fields)

@@ -22,7 +22,7 @@ func EarlierLives(view *fsm.View, id string) iter.Seq[*fsm.VM] {
 }
 
 // MachineOf returns the VM to which an abuse case applies now. That VM may have another id or owner than the case, or be gone. The result
-// is nil if staff or the platform have sold the VM, or if it was removed from the registry.
+// is nil if staff have sold the VM, or if it was removed from the registry.
 func MachineOf(view *fsm.View, c *incident.Incident) *fsm.VM {
 	vm, known := view.VM(c.VM)
 	since := cmp.Or(c.Case.MovedAt, c.Began)
@@ -34,7 +34,7 @@ func MachineOf(view *fsm.View, c *incident.Incident) *fsm.VM {
 			}
 		}
 	}
-	if vm == nil || !vm.SoldAt.IsZero() && !since.After(vm.SoldAt) {
+	if vm == nil || !vm.SoldAt.IsZero() && !vm.SoldByPlatform && !since.After(vm.SoldAt) {
 		return nil
 	}
 	heir, _ := view.VM(shared.LastReplacement(view, vm.ID))

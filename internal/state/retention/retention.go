@@ -31,5 +31,5 @@ func (p *Policy) HasSettings(vm *fsm.VM) bool {
 	declared := len(vm.Declared) > 0 || vm.SourceGuard != fsm.SourceInherit || vm.DoNotBlockUntil.After(p.view.Time())
 	_, replaced := shared.Replacement(p.view, vm.ID)
 	settings := len(objects.SettingsOf(p.view, vm.ID)) + len(p.view.MovableExemptions(vm.ID)) + len(p.view.MovableFilters(vm.ID))
-	return (hasOwner || declared || settings > 0) && !replaced
+	return (hasOwner || declared || settings > 0 || len(p.view.KeptBlocks(vm)) > 0) && !replaced
 }

@@ -185,6 +185,15 @@ func MayPassService(e *fsm.Event) bool {
 // AskPlatformOwners asks a node for which of some VMs its hypervisor names an owner. The node would undo any other owner.
 const AskPlatformOwners fsm.Question[[]string, []string] = "platform_owners"
 
+// AskOverridingOwner asks a node by which owner it would replace one that a VM gets. The answer is "" if it would leave that one.
+const AskOverridingOwner fsm.Question[OwnerOfVM, string] = "overriding_owner"
+
+// OwnerOfVM names a VM, and an account that is to own it.
+type OwnerOfVM struct {
+	VM    string `json:"vm"`
+	Owner string `json:"owner"`
+}
+
 // HasServices reports whether the fleet stores a service of any billing system.
 func HasServices(view *fsm.View) bool {
 	for range kindService.Objects(view) {

@@ -137,6 +137,9 @@ func printVM(t console.Terminal, v *client.VM) error {
 	if v.OwnerUnconfirmed {
 		cli.Printf(t, "  question   it has the id of an earlier VM, whose blocks and settings still apply; see palisade successor --help\n")
 	}
+	if len(v.KeptBlocks) > 0 {
+		cli.Printf(t, "  question   it has kept %s of a former owner; see palisade vm set --help\n", cli.Cell(strings.Join(v.KeptBlocks, ", ")))
+	}
 	if !v.ArchivedAt.IsZero() {
 		cli.Printf(t, "  archived   %s\n", cli.LocalTime(v.ArchivedAt))
 	}
@@ -274,7 +277,7 @@ func boundTo(s *client.SourceGuard) string {
 type VMSetCmd struct {
 	VM           string   `arg:"" name:"vm" sets:"id" names:"vm" help:"VM id, or a unique name."`
 	Name         *string  `clear:"" single:"" help:"New name. On a VM that a hypervisor reports, its next report brings the hypervisor's name back."`
-	Owner        *string  `clear:"" help:"Account that owns it; empty for none. If the node's inventory names an owner, its next report brings that back."`
+	Owner        *string  `clear:"" help:"Account that owns it; empty for none. If the platform names the owner, change it there."`
 	Address      []string `sets:"addresses" sep:"none" single:"" help:"Address or prefix routed to the VM; can be repeated. Replaces those declared before."`
 	NoAddresses  bool     `help:"Declare no addresses."`
 	Create       bool     `help:"Declare a VM that no node has seen yet."`
@@ -282,6 +285,7 @@ type VMSetCmd struct {
 	Force        bool     `help:"Do it even if a block then cuts off other VMs, or an address from which the fleet is administered."`
 
 	SameCustomer bool `help:"With --owner: the new account is the same customer, so the VM keeps its exemptions and settings."`
+	NewCustomer  bool `help:"Confirm that the owner is another customer than before. That ends the filters and the blocks on addresses that the VM has kept."`
 	Yes          bool `help:"Do not ask before the owner changes. The command asks only on a terminal."`
 	Writing
 }
@@ -291,10 +295,13 @@ func (c *VMSetCmd) Run(ctx context.Context, g *cli.Globals, t console.Terminal, 
 	if c.SameCustomer && (c.Owner == nil || *c.Owner == "") {
 		return cli.Usagef("--same-customer needs the customer's account: give --owner")
 	}
+	if c.SameCustomer && c.NewCustomer {
+		return cli.Usagef("--same-customer and --new-customer exclude each other")
+	}
 	if c.NoAddresses && len(c.Address) > 0 {
 		return cli.Usagef("--no-addresses and --address exclude each other")
 	}
-	if !c.Create && c.Name == nil && c.Owner == nil && len(c.Address) == 0 && !c.NoAddresses && c.AntiSpoofing == nil {
+	if !c.Create && !c.NewCustomer && c.Name == nil && c.Owner == nil && len(c.Address) == 0 && !c.NoAddresses && c.AntiSpoofing == nil {
 		return cli.Usagef("nothing to change: see palisade vm set --help")
 	}
 	var previous *client.VM
@@ -331,9 +338,9 @@ func (c *VMSetCmd) set(ctx context.Context, g *cli.Globals, t console.Terminal, 
 		body.Addresses = c.Address
 	}
 	write.IfMatch, write.Force = v.Revision, c.Force
-	body.SameCustomer = c.SameCustomer
-	if body.Owner != v.Owner && !c.Yes && !c.SameCustomer && write.Preview == nil && g.IsInteractive() {
-		if err := confirmOwner(ctx, g, api, v.ID, &body); err != nil {
+	body.SameCustomer, body.NewCustomer = c.SameCustomer, c.NewCustomer
+	if !c.Yes && write.Preview == nil && g.IsInteractive() {
+		if err := c.confirm(ctx, g, api, &v, &body); err != nil {
 			return err
 		}
 	}
@@ -351,29 +358,6 @@ func (c *VMSetCmd) set(ctx context.Context, g *cli.Globals, t console.Terminal, 
 		t.Note("palisade: warning: %s\n", cli.Cell(warning))
 	}
 	return printOutcome(t, write, err, func() error { return printVM(t, &v) })
-}
-
-// confirmOwner says what a change of the owner would end, and asks whether it is meant. It sets body.SameCustomer if the user says so.
-func confirmOwner(ctx context.Context, g *cli.Globals, api *client.Client, id string, body *client.VMRequest) error {
-	try := client.Write{Preview: new(client.Preview), Force: true}
-	if _, err := api.PutVM(ctx, id, *body, try); err != nil {
-		return err
-	}
-	would := try.Preview.Would.VM
-	if would == nil || would.Warning == "" { // the write reports a refusal
-		return nil
-	}
-	g.Note("%s\n", strings.ReplaceAll(cli.Cell(would.Warning), "; ", "\n  "))
-	g.Note("Abuse cases and private connections of apps belong to the account, and end in any case.\n")
-	if body.Owner == "" {
-		return g.AskYesNo(ctx, "Remove the owner?")
-	}
-	answer, err := g.Prompt(ctx, "Is it [a]nother customer, or the [s]ame one, who keeps the VM's exemptions and settings? [a/s/Cancel]")
-	body.SameCustomer = answer == "s" || answer == "same"
-	if err == nil && !body.SameCustomer && answer != "a" && answer != "another" {
-		return cli.ErrNotConfirmed
-	}
-	return err
 }
 
 // noteReplaced names the declared addresses that --address has removed, because a user who wanted to add an address does not expect that.

@@ -2,6 +2,7 @@
   // Declares a VM's name, owner and addresses.
   import { untrack } from 'svelte';
   import OwnerChange from '../../features/owners/OwnerChange.svelte';
+  import { ownerTexts } from '../../features/owners/texts';
   import { addressesIn } from '../../lib/addresses';
   import { offersForce, path, send } from '../../lib/api';
   import { changesOf, Edit } from '../../lib/edit';
@@ -30,7 +31,10 @@
   /** The dry run that the user has been shown, and the owner for which it was made. */
   let shown = $state.raw<{ owner: string; would: VM } | null>(null);
   let same = $state(false);
-  const asked = $derived(shown?.owner === owner ? shown : null);
+  let confirming = $state(false);
+  const mayConfirm = $derived(!!original.kept_blocks && owner === original.owner);
+  const confirms = $derived(mayConfirm && confirming);
+  const asked = $derived(shown?.owner === owner && (owner !== original.owner || confirms) ? shown : null);
   const form = $derived(JSON.stringify([owner, addresses]));
   /** The form for which the node has offered force. Other addresses may cut off other VMs, so they need a new decision. */
   let refused = $state('');
@@ -48,6 +52,7 @@
       do_not_block_until: v.do_not_block_until || undefined,
       source_guard: changed.source_guard,
       same_customer: same || undefined,
+      new_customer: (confirms && !same) || undefined,
     };
     const query = { dry_run: dryRun || undefined, force: (force && mayForce) || undefined };
     return send<T>('PUT', path('vms', original.id), { owner: v.owner, ...(billing ? {} : declared) }, { revision: dryRun ? 0 : newest.revision, query });
@@ -65,7 +70,7 @@
   }
   async function save() {
     if (!asked) same = false;
-    if (asked || owner === original.owner || !(await preview())) ondone(await edit.save(await changes(), (newest) => put<VM>(newest, false)));
+    if (asked || (owner === original.owner && !confirms) || !(await preview())) ondone(await edit.save(await changes(), (newest) => put<VM>(newest, false)));
   }
   async function attempt(action: () => Promise<unknown>) {
     busy = true;
@@ -87,7 +92,8 @@
   <div class="stack">
     {#if !billing}<div class="field"><label for="vm-name">{t().vms.columns.name}</label><input id="vm-name" type="text" maxlength="255" disabled={nameIsReported} bind:value={name} /><span class="hint">{nameIsReported ? consequences().reportedName : consequences().declaredName}</span></div>{/if}
     <div class="field"><label for="vm-owner">{t().vms.owner}</label><AccountField id="vm-owner" bind:value={owner} />{#if original.node}<span class="hint">{consequences().reportedOwner}</span>{/if}</div>
-    {#if asked}<OwnerChange would={asked.would} {same} onchoose={choose} />{/if}
+    {#if mayConfirm}<label class="check"><input id="vm-confirm" type="checkbox" bind:checked={confirming} onchange={() => confirming && choose(false)} />{ownerTexts().settle(original.kept_blocks?.join(', ') ?? '')}</label>{/if}
+    {#if asked}<OwnerChange would={asked.would} {same} changes={!confirms} onchoose={choose} />{/if}
     {#if !billing}<div class="field"><label for="vm-addr">{t().vms.declared}</label><textarea id="vm-addr" class="mono" rows="4" bind:value={addresses}></textarea><span class="hint">{t().vms.declaredHint}</span></div>{/if}
     {#if fleet.sees('admin') && original.do_not_block_until}<TimeField id="vm-until" label={t().vms.doNotBlock} time={until} hint={t().vms.doNotBlockHint} />{/if}
     {#if fleet.sees('admin')}

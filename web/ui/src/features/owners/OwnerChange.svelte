@@ -2,12 +2,13 @@
   // Says what a change of a VM's owner would end, and asks whether the customer stays the same.
   import { get } from '../../lib/api';
   import { Live } from '../../lib/live.svelte';
+  import { effectOf } from '../../lib/restriction';
   import { fleet } from '../../lib/state.svelte';
   import type { Exemption, VM } from '../../lib/types';
   import { causeText } from '../exemptions/describe';
   import { ownerTexts } from './texts';
-  /** would is the result of a dry run. */
-  let { would, same, onchoose }: { would: VM; same: boolean; onchoose: (same: boolean) => void } = $props();
+  /** would is the result of a dry run. changes is false if it only confirms the owner. */
+  let { would, same, changes, onchoose }: { would: VM; same: boolean; changes: boolean; onchoose: (same: boolean) => void } = $props();
   const texts = $derived(ownerTexts());
   const exemptions = new Live(
     async (signal) => (fleet.sees('viewer') ? get<{ items: Exemption[] }>('/v1/exemptions', { vm: would.id }, { signal }) : null),
@@ -29,7 +30,7 @@
         ><input id="vm-same" type="radio" name="customer" checked={same} onchange={() => onchoose(true)} />{texts.same}</label
       >
     {/if}
-    {#each would.owner_effects ?? [] as e, i (i)}<p data-effect={e.kind}>{texts.effects[e.kind] ?? e.kind} {nameOf(e.id)}</p>{/each}
-    <p class="small">{texts.always}</p>
+    {#each would.owner_effects ?? [] as e, i (i)}<p data-effect={e.kind}>{texts.effects[e.kind] ?? e.kind} {nameOf(e.id)}{#if e.effect}: <bdi>{effectOf(e.effect)}</bdi>{/if}</p>{/each}
+    {#if changes}<p class="small">{texts.always}</p>{/if}
   </div>
 </div>

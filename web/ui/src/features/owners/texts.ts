@@ -10,6 +10,7 @@ const en = {
   question: 'Whose is the new account?',
   another: 'Another customer',
   same: 'Same customer: keep the VM’s exemptions and settings',
+  settle: (ids: string) => `Confirm the account. The VM has kept ${ids} of a former one`,
   removed: 'The VM will have no account.',
   effects: {
     exemption: 'Loses its exemption from',
@@ -17,6 +18,8 @@ const en = {
     usage: 'Used and bought traffic stays with the former account',
     block: 'No longer blocked by',
     new_block: 'Will be blocked by',
+    filter: 'No longer protected by',
+    new_filter: 'Will be filtered by',
   } as Record<string, string>,
   settings: { ceilings: 'thresholds', allowed_macs: 'allowed MAC addresses', source_guard: 'anti-spoofing setting' } as Record<
     string,
@@ -34,6 +37,7 @@ const ru: typeof en = {
   question: 'Чей это аккаунт?',
   another: 'Другого клиента',
   same: 'Того же клиента: сохранить исключения и настройки машины',
+  settle: (ids: string) => `Подтвердить клиента. От прежнего у машины остались: ${ids}`,
   removed: 'Машина останется без клиента.',
   effects: {
     exemption: 'Закончится исключение:',
@@ -41,6 +45,8 @@ const ru: typeof en = {
     usage: 'Использованный и купленный трафик останется у прежнего аккаунта',
     block: 'Перестанет действовать блокировка',
     new_block: 'Начнёт действовать блокировка',
+    filter: 'Перестанет действовать фильтр',
+    new_filter: 'Начнёт действовать фильтр',
   },
   settings: { ceilings: 'пороги', allowed_macs: 'разрешённые MAC-адреса', source_guard: 'антиспуфинг', policy: 'политика', quota: 'квота' },
   always: 'Жалобы и частные подключения приложений относятся к аккаунту и закрываются в любом случае.',
