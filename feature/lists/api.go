@@ -200,6 +200,9 @@ func deleteList(ctx context.Context, f api.Fleet, in *deleteListInput) (*deleteL
 	if err != nil {
 		return nil, err
 	}
+	if err := mayChange(ctx, f, f.View(), in.Name); err != nil {
+		return nil, err
+	}
 	if l, _, ok := f.View().List(in.Name); ok && l.Source != (fsm.ListSource{}) {
 		if p := f.Needs(ctx, fsm.ScopeAdmin, "to delete a list that is loaded from a source"); p != nil {
 			return nil, p

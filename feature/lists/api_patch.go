@@ -1,6 +1,7 @@
 package lists
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net/http"
@@ -35,15 +36,15 @@ func patchList(ctx context.Context, f api.Fleet, in *patchListInput) (*patchList
 		return nil, err
 	}
 	v := f.View()
-	if len(in.Body.Remove) > 0 && !in.DryRun && !in.Force {
-		// What may be removed depends on whether the list is blocked, and this node may have an older state than the others.
+	if !in.DryRun && !in.Force {
+		// What the caller may change depends on how the list is used, and this node may have an older state than the others.
 		if v, err = f.ReadStrong(ctx); err != nil {
 			return nil, err
 		}
 	}
 	answered := !in.DryRun && f.Answered(ctx, in.Key) // a retry gets the first answer, even if the list was deleted since
 	l, old, err := find(v, in.Name)
-	if err != nil && !answered {
+	if err = cmp.Or(err, mayChange(ctx, f, v, in.Name)); err != nil && !answered {
 		return nil, err
 	}
 	add, remove, skipped, err := in.entries()

@@ -93,6 +93,9 @@ func replaceList(ctx context.Context, f api.Fleet, in *putListInput, r *http.Req
 			return nil, err
 		}
 	}
+	if err := mayChange(ctx, f, v, in.Name); err != nil {
+		return nil, err
+	}
 	l, old, known := v.List(in.Name)
 	if err := f.MayCreate(ctx, in.CreateInput, "", known, "a list "+in.Name); err != nil {
 		return nil, err
@@ -161,7 +164,7 @@ func commitContent(ctx context.Context, f api.Fleet, in *putListInput, v *fsm.Vi
 		}
 	}
 	res, err := commitUpload(ctx, f, in, upload, set, text)
-	if err == nil && res.Err != nil {
+	if err != nil || res.Err != nil {
 		abort(ctx, f, upload)
 	}
 	return res, err
@@ -181,13 +184,16 @@ func commitUpload(ctx context.Context, f api.Fleet, in *putListInput, upload str
 		return fsm.Result{}, err
 	}
 	op := fsm.CommitList{Upload: upload, IfRevision: rev, Force: in.Force}
-	if rev != 0 || in.Force {
-		return f.Commit(ctx, op)
-	}
 	for {
 		v, err := f.ReadStrong(ctx)
+		if err == nil {
+			err = mayChange(ctx, f, v, in.Name) // the list may have got a block during the upload
+		}
 		if err != nil {
 			return fsm.Result{}, err
+		}
+		if rev != 0 || in.Force {
+			return f.Commit(ctx, op)
 		}
 		if refused := checkContent(ctx, f, v, change{in.Name, set, text}).refusal(); refused != nil {
 			return fsm.Result{Err: refused}, nil //nolint:nilerr // a refusal is part of the result, as from the state machine

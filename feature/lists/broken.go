@@ -1,7 +1,6 @@
 package lists
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"math"
@@ -23,13 +22,15 @@ func broken(v *fsm.View, name string, set fsm.PrefixSet, text *parser) (found ob
 		return objections{conflict("the new content " + text.Fault())}
 	}
 	_, old, _ := v.List(name)
-	if blocks := v.BlocksUsingList(name); len(blocks) > 0 {
-		b := blocks[0] // it is a filter only if all are
-		if reason := loss(v, b, set, text); reason != "" {
+	use := v.UseOfList(name)
+	if blocks := use.All(); len(blocks) > 0 {
+		if reason := loss(v, blocks[0], set, text); reason != "" {
 			found = append(found, conflict(reason))
 		}
-		if living := v.LivingIn(old, set); living != "" && !b.IsFilter() {
-			found = append(found, conflict(fmt.Sprintf("block %s uses the list, and the new content has %s", b.ID, living)))
+	}
+	if blocks := use.FleetWide(); len(blocks) > 0 {
+		if living := v.LivingIn(old, set); living != "" {
+			found = append(found, conflict(fmt.Sprintf("block %s uses the list, and the new content has %s", blocks[0].ID, living)))
 		}
 	}
 	return found
@@ -88,7 +89,7 @@ type change struct {
 
 // loss explains why new content for the list that a block uses needs force. It returns "" if it needs none.
 func loss(v *fsm.View, user *fsm.Block, updated fsm.PrefixSet, text *parser) string {
-	_, old, _ := v.List(cmp.Or(user.Target.List, user.SenderList()))
+	_, old, _ := v.List(user.List())
 	if updated.Hash() == old.Hash() {
 		return ""
 	}

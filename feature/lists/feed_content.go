@@ -22,23 +22,21 @@ func isEmptyJSON(r *bufio.Reader) bool {
 	return errors.Is(err, io.EOF) && (text == "null" || text == "[]")
 }
 
-// feedContent returns what a list gets of its feed's content, and a note on what was left out. It refuses what looks like a broken file.
-func feedContent(v *fsm.View, list *fsm.List, content *loaded, needed []server) (set fsm.PrefixSet, note string, err error) {
-	p := content.text
+// feedContent returns what a list gets of its feed's waiting content, and a note on what was left out. It refuses what looks like a broken
+// file.
+func feedContent(v *fsm.View, list *fsm.List, f *feed, needed []server) (set fsm.PrefixSet, note string, err error) {
+	p := f.waiting.text
 	if p.declaredEmpty {
 		if !list.Source.AllowShrink {
 			return set, "", errors.New("the feed is empty; if that is normal for it, set it with allow_shrink (--allow-shrink)")
 		}
 		return set, "", nil
 	}
-	var inside, unreadable string
-	set = content.set
-	if list.Source.OutsideOnly {
-		set, inside = outsideOnly(v, set)
-	}
-	set, spared := spare(v, set)
-	set, servers := spareServers(v, set, needed)
-	p.mayShrink = list.Source.AllowShrink
+	var unreadable string
+	set, notes := leaveOut(v, list, f.waiting.set, needed)
+	_, old, _ := v.List(list.Name)
+	// After a change of its use, a list shrinks by what is left out now, although the feed has lost nothing.
+	p.mayShrink = list.Source.AllowShrink || f.useChanged && covered(old, f.waiting.set) == old.Len()
 	if refused := broken(v, list.Name, set, p).and(v.Widened(list.Name, set)).refusal(); refused != nil {
 		return set, "", errors.New(refused.Detail)
 	}
@@ -52,8 +50,23 @@ func feedContent(v *fsm.View, list *fsm.List, content *loaded, needed []server) 
 	case p.Bad > 1:
 		unreadable = fmt.Sprintf("%d lines were left out, for example line %d: %s", p.Bad, p.Problems[0].Line, p.Problems[0].Detail)
 	}
-	notes := slices.DeleteFunc([]string{inside, spared, servers, unreadable}, func(s string) bool { return s == "" })
+	notes = slices.DeleteFunc(append(notes, unreadable), func(s string) bool { return s == "" })
 	return set, strings.Join(notes, "; "), nil
+}
+
+// leaveOut removes from a feed's content what must not be dropped, and returns notes on it, of which some may be empty. A list that no
+// block uses yet loses the same, so that it is safe from the first moment of a block.
+func leaveOut(v *fsm.View, list *fsm.List, set fsm.PrefixSet, needed []server) (rest fsm.PrefixSet, notes []string) {
+	if v.UseOfList(list.Name).OnlyAllows() {
+		return set, nil
+	}
+	var inside string
+	if list.Source.OutsideOnly {
+		set, inside = outsideOnly(v, set)
+	}
+	set, spared := spare(v, set)
+	set, servers := spareServers(v, set, needed)
+	return set, []string{inside, spared, servers}
 }
 
 // outsideOnly leaves out the entries that have addresses of the fleet, and returns a note about them.

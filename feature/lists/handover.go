@@ -22,6 +22,7 @@ type pastLoad struct {
 	Revision       uint64    // of the list after the last successful load, 0 if there was none
 	ETag, Modified string
 	Note           string // what was left out when the list was last loaded
+	OnlyAllows     bool   // see feed
 	Status         Status
 	Failed         bool
 }
@@ -45,7 +46,7 @@ func (l *loader) PastLoads(context.Context, struct{}) *map[string]pastLoad {
 		}
 		past := pastLoad{Source: hashOf(f.source), Ask: f.ask, Revision: f.revision, Note: f.note, Status: f.status, Failed: f.failed}
 		if f.waiting == nil { // waiting content is only in the memory of this node, so the next leader must load it again
-			past.ETag, past.Modified = f.etag, f.modified
+			past.ETag, past.Modified, past.OnlyAllows = f.etag, f.modified, f.onlyAllows
 		}
 		out[name] = past
 	}
@@ -67,11 +68,11 @@ func (l *loader) takeOver(ctx context.Context) {
 			}
 			feeds[name] = &feed{
 				source: list.Source, due: past.Ask, ask: past.Ask, revision: past.Revision, etag: past.ETag, modified: past.Modified,
-				note: past.Note, status: past.Status, failed: past.Failed,
+				note: past.Note, status: past.Status, failed: past.Failed, onlyAllows: past.OnlyAllows,
 			}
 		}
 	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.feeds, l.resigned = feeds, false
+	l.feeds, l.uses, l.resigned = feeds, nil, false
 }

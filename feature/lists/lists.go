@@ -52,11 +52,12 @@ func New() feature.Feature {
 		})
 		past, answerPast := askPastLoads.By(l.PastLoads)
 		listedLoop, listed := listedVMs(&n)
+		bothWaysLoop, bothWays := feedsUsedBothWays(&n)
 		servers, answerServers := askServers.By(func(context.Context, struct{}) *[]server { return l.servers.current.Load() })
 		return feature.Parts{
 			Loops:    []feature.Loop{{Name: "servers", Run: l.servers.run}},
 			Reported: nodereport.Contribution{Sections: []nodereport.Section{serversSection()}},
-			Leading:  []feature.Loop{{Name: "feeds", Run: l.Run}, listedLoop},
+			Leading:  []feature.Loop{{Name: "feeds", Run: l.Run}, listedLoop, bothWaysLoop},
 			Answers:  map[string]fsm.Answerer{topic: answer, past: answerPast, servers: answerServers},
 			Problems: []feature.Problem{{
 				Code: "list_source_failing", Severity: fsm.Warning, Advice: "The list keeps its last content. Read the error in palisade list show, then fix the feed or set another with palisade list source.",
@@ -64,7 +65,7 @@ func New() feature.Feature {
 			}, {
 				Code: "server_blocked", Severity: fsm.Warning, Look: l.servers.problem,
 				Advice: "This node needs that server. Lift the block, or protect the address with palisade protected add.",
-			}, listed},
+			}, listed, bothWays},
 			Routes: routes(maxContentBytes),
 			Screen: l.screen, Screened: []string{feature.ScreenedFeeds},
 		}

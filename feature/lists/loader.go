@@ -1,7 +1,9 @@
 package lists
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net/http"
@@ -48,11 +50,12 @@ type loader struct {
 	slots chan struct{} // has one element for each load that is running
 	loads sync.WaitGroup
 
-	mu       sync.Mutex       // guards the fields below
-	feeds    map[string]*feed // by list; the values are replaced, not changed
-	resigned bool             // this node does not lead any more: feeds are only for the next leader
-	busy     map[string]bool  // lists that are being loaded or wait for a slot
-	retry    map[string]bool  // lists whose blocks have changed since their last load began, which may admit waiting content
+	mu       sync.Mutex             // guards the fields below
+	feeds    map[string]*feed       // by list; the values are replaced, not changed
+	resigned bool                   // this node does not lead any more: feeds are only for the next leader
+	busy     map[string]bool        // lists that are being loaded or wait for a slot
+	retry    map[string]bool        // lists whose blocks have changed since their last load began, which may admit waiting content
+	uses     map[string]fsm.ListUse // as of the last call of start; nil before the first one of a term
 }
 
 // feed is what the loader knows of a list's feed.
@@ -72,6 +75,9 @@ type feed struct {
 	etag, modified string
 	note           string  // what was left out when the list was last loaded
 	waiting        *loaded // content that the list could not take yet; a change of the state may make that possible
+	content        *loaded // from which the list was last loaded; nil if another leader did that
+	onlyAllows     bool    // how the list was used at the last load, which decides whether anything is left out
+	useChanged     bool    // onlyAllows has changed since the last successful load
 
 	peers []server // the addresses to which the last request went, also after redirects
 
@@ -166,18 +172,21 @@ func (l *loader) Problem() string {
 
 // start starts the load of all feeds that are due.
 func (l *loader) start(ctx context.Context, now time.Time) {
-	v := l.node.View()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	past, cancel := context.WithCancel(ctx)
 	cancel() // so that Next returns the changes until now, without waiting for the next one
-	_, events, _ := l.changes.Next(past)
+	_, events, err := l.changes.Next(past)
+	v := l.node.View()
+	if l.uses == nil || errors.Is(err, fsm.ErrCompacted) || slices.ContainsFunc(events, mayChangeUse) {
+		l.uses = v.UsesOfLists()
+	}
 	for _, e := range events {
 		if e.Type == fsm.EventListRemoved { // a new list with the same name and source is empty, and has to be loaded
 			delete(l.feeds, e.List.Name)
 		}
-		if e.Block != nil && e.Block.Target.List != "" {
-			l.retry[e.Block.Target.List] = true
+		if e.Block != nil && e.Block.List() != "" {
+			l.retry[e.Block.List()] = true
 		}
 	}
 	for name, f := range l.feeds {
@@ -194,7 +203,7 @@ func (l *loader) start(ctx context.Context, now time.Time) {
 			f = &feed{source: list.Source, due: now}
 			l.feeds[list.Name] = f
 		}
-		due := !f.due.After(now) || l.retry[list.Name] && f.waiting != nil
+		due := !f.due.After(now) || l.retry[list.Name] && f.waiting != nil || f.onlyAllows != l.uses[list.Name].OnlyAllows()
 		if !l.busy[list.Name] && due {
 			delete(l.retry, list.Name)
 			l.busy[list.Name] = true
@@ -228,6 +237,9 @@ func (l *loader) load(ctx context.Context, name string, previous *feed, now time
 	f.status, f.failed = Status{CheckedAt: now, Error: f.note}, err != nil
 	if f.ask.Equal(previous.ask) { // the source was not asked: only waiting content was tried again
 		f.status.CheckedAt = previous.status.CheckedAt
+		if previous.failed && previous.waiting == nil { // that was older content, and the source still fails
+			f.status, f.failed = previous.status, true
+		}
 	}
 	if err != nil {
 		l.failed.Inc()
@@ -255,6 +267,7 @@ func (l *loader) update(ctx context.Context, name string, f *feed, now time.Time
 	if !ok || list.Source != f.source { // changed while this load waited for a slot
 		return nil
 	}
+	f.followUse(l.node.View().UseOfList(name), now)
 	if f.waiting == nil || !f.ask.After(now) {
 		if f.waiting == nil && (list.Revision != f.revision || f.source.OutsideOnly) {
 			f.etag, f.modified = "", "" // the list, or the fleet's addresses, may have changed: load it even if the feed is as it was
@@ -277,7 +290,9 @@ func (l *loader) update(ctx context.Context, name string, f *feed, now time.Time
 		return fmt.Errorf("find the servers that this node needs: %w", err)
 	}
 	needed := append(l.servers.ofFleet(ctx), f.peers...)
-	set, note, err := feedContent(l.node.View(), list, f.waiting, needed)
+	view := l.node.View()
+	f.followUse(view.UseOfList(name), now) // it may have changed during the request
+	set, note, err := feedContent(view, list, f, needed)
 	if err != nil {
 		return err
 	}
@@ -285,8 +300,21 @@ func (l *loader) update(ctx context.Context, name string, f *feed, now time.Time
 	if err != nil {
 		return err
 	}
-	f.revision, f.note, f.waiting = revision, l.redact(name, f.source, note), nil
+	f.revision, f.note = revision, l.redact(name, f.source, note)
+	f.content, f.waiting, f.useChanged = f.waiting, nil, false
 	return nil
+}
+
+// followUse has the list loaded again if it has begun or ceased to only allow. The source is asked early only if this node lacks the
+// content.
+func (f *feed) followUse(use fsm.ListUse, now time.Time) {
+	if use.OnlyAllows() == f.onlyAllows {
+		return
+	}
+	f.onlyAllows, f.useChanged, f.waiting = use.OnlyAllows(), true, cmp.Or(f.waiting, f.content)
+	if f.waiting == nil {
+		f.ask, f.etag, f.modified = now, "", ""
+	}
 }
 
 // pause returns for how long the source is not asked again after an attempt.

@@ -151,6 +151,18 @@ func (b *bed) describe(s fsm.ListSource) {
 	b.apply(fsm.DescribeList{Name: "feed", Source: &s})
 }
 
+// succeed replaces the loader by that of a new leader.
+func (b *bed) succeed(last *loader) {
+	b.loader = newLoader(last.node, last.dir)
+	b.loader.changes = b.store.Watch(b.index)
+	b.loader.node.Ask = func(ctx context.Context, _ string, _ fsm.Query) (fsm.Report, error) {
+		topic, answer := askPastLoads.By(last.PastLoads)
+		body, err := answer(ctx, []byte("{}"))
+		return fsm.Report{Answers: map[string][]byte{topic: body}}, err
+	}
+	b.loader.takeOver(b.t.Context())
+}
+
 func (b *bed) failure() string {
 	return b.loader.Statuses()["feed"].Error
 }
@@ -372,17 +384,7 @@ func TestANewLeaderKeepsTheIntervals(t *testing.T) {
 	if len(last.Statuses()) > 0 {
 		t.Error("a node that does not lead any more has the status of feeds")
 	}
-	lead := func() {
-		b.loader = newLoader(last.node, last.dir)
-		b.loader.changes = b.store.Watch(b.index)
-		b.loader.node.Ask = func(ctx context.Context, _ string, _ fsm.Query) (fsm.Report, error) {
-			topic, answer := askPastLoads.By(last.PastLoads)
-			body, err := answer(ctx, []byte("{}"))
-			return fsm.Report{Answers: map[string][]byte{topic: body}}, err
-		}
-		b.loader.takeOver(t.Context())
-	}
-	lead()
+	b.succeed(last)
 	if b.step(59*time.Minute, http.StatusOK, "192.0.2.0/24"); b.asked != 1 || b.loader.Statuses()["feed"].CheckedAt.IsZero() {
 		t.Errorf("asked %d times within the interval; the status is %+v", b.asked, b.loader.Statuses())
 	}
@@ -390,7 +392,7 @@ func TestANewLeaderKeepsTheIntervals(t *testing.T) {
 		t.Errorf("asked %d times, with the ETags %q; the note is %q", b.asked, b.etags, b.failure())
 	}
 	b.source(b.server.URL+"/other", 1<<20)
-	lead()
+	b.succeed(last)
 	if b.step(0, http.StatusOK, "192.0.2.0/24"); b.asked != 3 {
 		t.Error("a new source is not loaded at once")
 	}

@@ -63,7 +63,7 @@ func (l *loader) trim(ctx context.Context, now time.Time) {
 		view := l.node.View()
 		list, old, known := view.List(name)
 		set, note := spareServers(view, old, needed)
-		if !known || list.Source != previous.source || note == "" {
+		if !known || list.Source != previous.source || note == "" || view.UseOfList(name).OnlyAllows() {
 			continue
 		}
 		if _, err := l.replace(ctx, list, old, set); err != nil {
