@@ -216,6 +216,21 @@ func (m *Moment) ofBlock(r head, line []byte) {
 	if m.Type == "block_set" && after.State == string(fsm.BlockPending) {
 		m.Type = "block_agreed"
 	}
+	// An exempt sender has the moments of its exemption. The filter's change would be in the history of every VM.
+	if m.Type == "block_changed" && after.Target.AllVMs && changesExceptions(line) {
+		m.Type = ""
+	}
+}
+
+// changesExceptions reports whether a block has other exceptions after a record of the audit than before it.
+func changesExceptions(line []byte) bool {
+	var c struct {
+		Before, After struct {
+			Override struct{ Exceptions []json.RawMessage }
+		}
+	}
+	same := func(a, b json.RawMessage) bool { return string(a) == string(b) }
+	return json.Unmarshal(line, &c) == nil && !slices.EqualFunc(c.Before.Override.Exceptions, c.After.Override.Exceptions, same)
 }
 
 // setTerms adds what a block does.

@@ -168,10 +168,27 @@ func (s *subject) includesVM(m *Moment) bool {
 	})
 }
 
-// isAmong reports whether a filter's senders include an address of the subject. An account is no sender.
-func (s *subject) isAmong(senders *fsm.Senders) bool {
-	filter := &fsm.Block{Terms: fsm.Terms{From: senders}}
-	return s.account == "" && slices.ContainsFunc(s.prefixes, func(p netip.Prefix) bool { return s.view.NamesAddress(filter, p) })
+// isAmong reports whether the senders of a moment's filter include an address of the subject. An account is no sender.
+func (s *subject) isAmong(m *Moment) bool {
+	filter := &fsm.Block{Terms: fsm.Terms{From: m.senders}}
+	if s.account != "" {
+		return false
+	}
+	if s.address.IsValid() && s.view.NamesAddress(filter, s.address) {
+		return true
+	}
+	to := fsm.Target{AllVMs: true}
+	if m.Target != nil {
+		to = fsm.Target{AllVMs: m.Target.AllVMs, ToVM: m.Target.ToVM, ToAccount: m.Target.ToAccount}
+	}
+	for id := range s.vms {
+		vm, known := s.view.VM(id)
+		sends := func(p netip.Prefix) bool { return s.view.NamesAddress(filter, p) && s.view.MayReach(vm, p, to) }
+		if known && slices.ContainsFunc(vm.AllAddresses(), sends) {
+			return true
+		}
+	}
+	return false
 }
 
 // includes reports whether a moment is about the subject.
@@ -184,7 +201,7 @@ func (s *subject) includes(m *Moment) bool {
 		return m.Target.Account == s.account
 	case !s.given:
 		return true
-	case m.senders != nil && s.isAmong(m.senders):
+	case m.senders != nil && s.isAmong(m):
 		return true
 	case m.Target != nil && m.Target.AllVMs:
 		return len(s.vms)+len(s.has) > 0
