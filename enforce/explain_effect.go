@@ -68,6 +68,8 @@ func (e *explainer) add(b *fsm.Block, d fsm.Direction, by string) {
 		e.say("private traffic: block " + b.ID + " applies only to public traffic")
 	case h.match == fsm.ProtectedSender:
 		e.say("protected senders pass filter " + b.ID)
+	case h.match == fsm.ExemptSender:
+		e.sayExemptSender(b, traffic.Sender)
 	case h.match == fsm.AllowedByOtherFilter:
 		e.say("filter " + b.ID + " does not name this sender, but another one for this port does")
 	case h.match == fsm.ReplacedByOtherFilter:

@@ -33,9 +33,18 @@ func (e *explainer) sayExemptions(single netip.Prefix, d fsm.Direction) {
 		}
 		leavesOut := func(part fsm.Target) bool { return b.Excepts(part) && (part.VM != "" || part.Prefix.Overlaps(single)) }
 		for _, x := range exemptions {
-			if _, parts := e.view.ExemptPart(x, b); slices.ContainsFunc(parts, leavesOut) {
+			if _, parts := e.view.ExemptPart(x, b); !b.IsFilter() && slices.ContainsFunc(parts, leavesOut) {
 				e.sayExemption(single.Addr(), x, "leaves it out of block "+b.ID)
 			}
+		}
+	}
+}
+
+// sayExemptSender names the exemptions that let a sender past a filter for all VMs.
+func (e *explainer) sayExemptSender(filter *fsm.Block, sender netip.Addr) {
+	for _, x := range e.view.ExemptionsAt(netip.PrefixFrom(sender, sender.BitLen())) {
+		if x.AppliesTo(filter) {
+			e.sayExemption(sender, x, "lets it past filter "+filter.ID)
 		}
 	}
 }

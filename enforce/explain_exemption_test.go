@@ -35,3 +35,26 @@ func TestExplainNamesExemptions(t *testing.T) {
 		t.Errorf("the neighbour: %+v", other)
 	}
 }
+
+func TestExplainLetsAnExemptSenderPastAFilterForAllVMs(t *testing.T) {
+	web, visitor := netip.MustParsePrefix("203.0.113.1/32"), netip.MustParsePrefix("198.51.100.7/32")
+	nics := []fsm.NIC{{MAC: fsm.MAC{2, 0, 0, 0, 0, 1}, Tap: "tap1i0", Network: fsm.NetworkBridge, Addresses: []netip.Addr{web.Addr()}}}
+	view := fsm.NewStore().View()
+	for _, op := range []fsm.Op{
+		fsm.ObserveVM{ID: "web", Node: "n1", Phase: fsm.PhaseRunning, NICs: nics, Epoch: 1},
+		fsm.DescribeList{Name: "cn"},
+		fsm.PatchList{Name: "cn", Add: fsm.AppendPacked(nil, netip.MustParsePrefix("198.51.100.0/24"))},
+		fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Terms: fsm.Terms{From: &fsm.Senders{List: "cn"}}},
+		fsm.GrantExemption{Subject: fsm.Target{Prefix: visitor}, From: fsm.Cause{On: fsm.Target{List: "cn"}}},
+	} {
+		view = view.After(fsm.Command{Time: time.Date(2027, 1, 1, 0, 0, 0, 0, time.UTC), Actor: "test", Op: op, Format: fsm.Format})
+	}
+	local := Local{Node: "n1", NICs: MapOf(map[string][]fsm.NIC{"web": nics})}
+	got := Explain(view, local, fsm.Packet{Src: visitor.Addr(), Dst: web.Addr()})
+	if got.Verdict != fsm.VerdictPass || len(got.Guards) != 1 || !strings.HasSuffix(got.Guards[0], "lets it past filter b1") {
+		t.Errorf("the visitor: %+v", got)
+	}
+	if other := Explain(view, local, fsm.Packet{Src: visitor.Addr().Next(), Dst: web.Addr()}); other.Verdict != fsm.VerdictDrop {
+		t.Errorf("its neighbour: %+v", other)
+	}
+}

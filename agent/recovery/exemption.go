@@ -65,5 +65,6 @@ func (c *comparison) endsWithSale(e *fsm.Exemption) bool {
 
 func sameTerms(a, b *fsm.Exemption) bool {
 	sameExcluded := slices.Equal(a.Excluded, b.Excluded) || b.From.Block != "" // an upgrade widens an exception from one block
-	return a.Subject == b.Subject && a.EndsAt.Equal(b.EndsAt) && a.From.Rate == b.From.Rate && sameExcluded
+	return a.Subject == b.Subject && a.EndsAt.Equal(b.EndsAt) && a.From.Rate == b.From.Rate && sameExcluded &&
+		a.PassesFilters == b.PassesFilters
 }

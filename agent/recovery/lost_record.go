@@ -44,6 +44,7 @@ type auditObject struct {
 	Excluded      []string
 	WhileBlocked  bool `json:"while_blocked"`
 	NewBlocksOnly bool `json:"new_blocks_only"`
+	PassesFilters bool `json:"passes_filters"`
 }
 
 // auditTarget can be converted to fsm.Target.
@@ -80,7 +81,7 @@ func (o *auditObject) exemption() *fsm.Exemption {
 	c := &o.From
 	return &fsm.Exemption{
 		ID: o.ID, Subject: fsm.Target(o.Subject), CreatedAt: o.CreatedAt, EndsAt: o.EndsAt, Block: o.Block, Excluded: o.Excluded,
-		WhileBlocked: o.WhileBlocked, NewBlocksOnly: o.NewBlocksOnly,
+		WhileBlocked: o.WhileBlocked, NewBlocksOnly: o.NewBlocksOnly, PassesFilters: o.PassesFilters,
 		From: fsm.Cause{
 			Reason: c.Reason, Incident: c.Incident, Author: c.Author, Block: c.Block, On: fsm.Target(c.On), Ports: c.Ports.Ranges(),
 			Direction: c.Direction, Rate: c.Rate, Remote: c.Remote,

@@ -149,7 +149,8 @@ func configuredExemptions(v *fsm.View) (rows []exemptionRow) {
 // isInvolved reports whether a block that reaches an exemption's subject restricts it. Blocks on lists reach every subject, in case a list
 // gets its address later.
 func isInvolved(v *fsm.View, e *fsm.Exemption, b *fsm.Block) bool {
-	if b.Target.List == "" || e.Subject == b.Target {
+	byAddress := b.Target.List != "" || b.FleetWideList() != "" && e.Subject.Prefix.IsValid()
+	if !byAddress || e.Subject == b.Target {
 		return true
 	}
 	return slices.ContainsFunc(addressesOf(v, e.Subject), func(p netip.Prefix) bool { return v.NamesAddress(b, p) })
@@ -170,6 +171,7 @@ func addressesOf(v *fsm.View, subject fsm.Target) (all []netip.Prefix) {
 func describeExemption(v *fsm.View, e *fsm.Exemption) wire.Exemption {
 	out, unlimited := api.ExemptionOf(v, e), *e
 	unlimited.Excluded, unlimited.NewBlocksOnly = nil, false
+	unlimited.PassesFilters = e.Subject.Prefix.IsValid() // so that an older exemption names the filters that it does not pass
 	for _, b := range v.BlocksReaching(e.Subject) {
 		if !unlimited.AppliesTo(b) || e.NewBlocksOnly && b.State != fsm.BlockActive {
 			continue

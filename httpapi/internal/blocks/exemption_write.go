@@ -60,7 +60,7 @@ func (s *Resource) addExemption(ctx context.Context, in *addExemptionInput) (*ex
 		p = s.checkLength(ctx, v, &fsm.Exemption{Subject: op.Subject, From: op.From, EndsAt: op.EndsAt}, op.Duration)
 	}
 	if p == nil {
-		p = cmp.Or(checkCanApply(v, op), s.checkRouters(ctx, v, op), s.checkNotShorter(ctx, v, op))
+		p = cmp.Or(s.checkCanApply(ctx, v, op), s.checkRouters(ctx, v, op), s.checkNotShorter(ctx, v, op))
 	}
 	if p != nil {
 		return nil, p
@@ -79,21 +79,18 @@ func (s *Resource) addExemption(ctx context.Context, in *addExemptionInput) (*ex
 
 // checkCanApply refuses to exempt a VM or an account from a list whose feed leaves out the fleet's addresses, unless a block on all
 // VMs names it as its senders. The exemption would only take the subject's own addresses out of that list. It also refuses to exempt an
-// address from a list that only filters use.
-func checkCanApply(v *fsm.View, op fsm.GrantExemption) *wire.Problem {
+// address from a list that only filters use, unless it passes one of them.
+func (s *Resource) checkCanApply(ctx context.Context, v *fsm.View, op fsm.GrantExemption) *wire.Problem {
 	l, content, isList := v.List(op.From.On.List)
 	if !isList {
 		return nil
 	}
-	blocks := v.BlocksUsingList(l.Name)
-	onlyFilters := len(blocks) > 0 && !slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return !b.IsFilter() })
+	use := v.UseOfList(l.Name)
+	onlyFilters := len(use.All()) > 0 && len(use.Blocking) == 0
 	switch {
 	case op.Subject.Prefix.IsValid() && onlyFilters:
-		return api.RefuseField("body.list", l.Name, "is used only by filters, and no address can be exempt from those; "+
-			"protect the address, take it off the list, or block the list itself instead")
-	case op.Subject.Prefix.IsValid(), !l.Source.OutsideOnly:
-		return nil
-	case slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return b.Target.AllVMs }):
+		return s.checkPassesFilter(ctx, v, op, use)
+	case op.Subject.Prefix.IsValid(), !l.Source.OutsideOnly, len(use.ForAllVMs) > 0:
 		return nil
 	}
 	subject := op.Subject
@@ -109,6 +106,20 @@ func checkCanApply(v *fsm.View, op fsm.GrantExemption) *wire.Problem {
 	}
 	return api.RefuseField("body.list", l.Name, "has only outside addresses, so this exemption would change nothing; exempt the outside "+
 		"address that has to get through instead, or block the list with --all-vms --from-list")
+}
+
+// checkPassesFilter refuses the exemption of an address that can't pass any filter of a list.
+func (s *Resource) checkPassesFilter(ctx context.Context, v *fsm.View, op fsm.GrantExemption, use fsm.ListUse) *wire.Problem {
+	if len(use.ForAllVMs) == 0 {
+		return api.RefuseField("body.list", op.From.On.List, "is used only by customers' filters, and no address can be exempt from those; "+
+			"change the filter or the list instead")
+	}
+	res, _ := v.Try(fsm.Command{Actor: api.CallerOf(ctx).Actor, Time: s.Now(), Op: op})
+	if res.Exemption != nil && !res.Exemption.PassesFilters {
+		return api.RefuseField("body.list", op.From.On.List, "is used only by filters, and no address can be exempt from those "+
+			"until the upgrade is final; see palisade upgrade")
+	}
+	return nil
 }
 
 // checkNotShorter refuses a grant that would replace a longer exemption, of which the caller may not know.

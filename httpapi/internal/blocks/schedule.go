@@ -120,7 +120,7 @@ func rowsOfBlock(v *fsm.View, b *fsm.Block) (rows []scheduleRow) {
 		rows = append(rows, newScheduleRow(b, b.EndsAt, wire.DueEnd, fsm.Target{}))
 	}
 	for _, e := range b.Exceptions() {
-		if b.Target.List != "" && !v.NamesAddress(b, e.Target.Prefix) { // the exception is there in case the list gets the address
+		if b.List() != "" && !v.NamesAddress(b, e.Target.Prefix) { // the exception is there in case the list gets the address
 			continue
 		}
 		if at := causes.StartFor(b, e.Target); !at.IsZero() && at.Equal(e.EndsAt) {
@@ -130,7 +130,8 @@ func rowsOfBlock(v *fsm.View, b *fsm.Block) (rows []scheduleRow) {
 	return rows
 }
 
-// returnsOnAllVMs returns the rows for the ends of exemptions from blocks on all VMs. Such blocks keep no exceptions.
+// returnsOnAllVMs returns the rows for the ends of exemptions from blocks on all VMs. Such blocks keep exceptions only for
+// the senders of a filter.
 func returnsOnAllVMs(v *fsm.View, selected func(*fsm.Block) bool) (rows []scheduleRow) {
 	for b := range v.OpenOn(fsm.Target{AllVMs: true}) {
 		if !selected(b) {
@@ -138,7 +139,7 @@ func returnsOnAllVMs(v *fsm.View, selected func(*fsm.Block) bool) (rows []schedu
 		}
 		ends := map[fsm.Target][]time.Time{}
 		for e := range v.Exemptions() {
-			if !e.Subject.AllVMs && e.AppliesTo(b) && !v.IsArchived(e.Subject.VM) {
+			if !e.Subject.AllVMs && !e.PassesFilters && e.AppliesTo(b) && !v.IsArchived(e.Subject.VM) {
 				ends[e.Subject] = append(ends[e.Subject], e.EndsAt)
 			}
 		}

@@ -25,8 +25,10 @@ func (s *Resource) previewUnblock(ctx context.Context, v *fsm.View, u *unblock, 
 		out.Would = wire.Outcome{Status: p.Status, Problem: p}
 		return out
 	}
+	if res.Block.Target.AllVMs {
+		v = v.After(command) // an exemption applies to the block's duplicates too
+	}
 	if u.subject.AllVMs {
-		v = v.After(command) // a grace period pauses the block's duplicates too
 		out.Impact = allVMsImpact(v, res.Block, duplicatesOf(v, res.Block))
 	}
 	out.Would = wire.Outcome{Status: http.StatusOK, Block: new(s.describeUnblock(ctx, v, res.Block, u, s.Tracker.Unasked()))}
@@ -56,7 +58,9 @@ func (s *Resource) describeUnblock(ctx context.Context, v *fsm.View, b *fsm.Bloc
 	case done.Until.IsZero():
 		out.Reblock = reblockOf(api.CallerOf(ctx), v, b)
 	}
-	addFreedVMs(v, b, &out)
+	if len(u.Only) == 0 {
+		addFreedVMs(v, b, &out)
+	}
 	out.Unblock, out.StillBlocked = done, s.cutOffAfter(q, confirm)
 	q.Members = s.Tracker.Unasked() // the replies are about this block only, so all other blocks would seem unconfirmed
 	out.Restriction = s.restrictionAfter(q, out.StillBlocked)

@@ -30,7 +30,7 @@ func outcomeText(b *client.Block) string {
 	if len(b.NotCutOff) > 0 || b.Restriction != nil && b.Restriction.NotInForce != "" {
 		text = "is meant to be " + briefCondition(b) + " (" + cli.Cell(what(b)) + "), but that is NOT in force everywhere yet"
 	}
-	if b.Target.List != "" || len(b.Exceptions) == 0 { // a list has exceptions for addresses that it may get later
+	if b.Target.List != "" || b.Target.AllVMs || len(b.Exceptions) == 0 { // a list has exceptions for addresses that it may get later
 		return text
 	}
 	var freed []string

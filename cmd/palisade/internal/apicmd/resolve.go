@@ -217,6 +217,11 @@ func blocksApplying(ctx context.Context, api *client.Client, targets []client.Ta
 			return nil, nil, err
 		}
 		exact, causes = append(exact, open...), slices.Concat(causes, r.By, r.Planned)
+		for _, filter := range r.KeptOutBy {
+			if t.Prefix != "" && filter.Target.AllVMs { // an address can be freed from no other filter
+				causes = append(causes, wire.BlockedBy{Block: filter.Block})
+			}
+		}
 	}
 	for _, cause := range causes {
 		if slices.ContainsFunc(slices.Concat(exact, wider), func(b client.Block) bool { return b.ID == cause.Block }) {

@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/util/console"
 )
 
@@ -53,11 +54,7 @@ func (c *UnblockCmd) Run(ctx context.Context, t console.Terminal, api *client.Cl
 // has its own reason, and somebody else may have made it.
 func (c *UnblockCmd) choose(ctx context.Context, t console.Terminal, api *client.Client) (string, error) {
 	if c.From != "" {
-		id, err := resolveBlock(ctx, t, api, c.From, false)
-		if p, refused := errors.AsType[*client.Problem](err); refused {
-			p.Detail = "--from: " + p.Detail
-		}
-		return id, err
+		return c.chooseFrom(ctx, t, api)
 	}
 	name := cli.Cell(c.Target)
 	if c.Sort == (Sort{}) && blockID.MatchString(c.Target) {
@@ -97,6 +94,22 @@ func (c *UnblockCmd) choose(ctx context.Context, t console.Terminal, api *client
 		hint = "choose with --reason, or"
 	}
 	return "", cli.Usagef("%d blocks are on %s, and none was lifted; %s: palisade unblock ID...", len(exact), name, hint)
+}
+
+// chooseFrom returns the id of the block that --from names.
+func (c *UnblockCmd) chooseFrom(ctx context.Context, t console.Terminal, api *client.Client) (string, error) {
+	id, err := resolveBlock(ctx, t, api, c.From, false)
+	if cli.IsNotFound(err) { // a list also stands for its filter for all VMs
+		_, wider, _ := c.candidates(ctx, api)
+		other := func(b client.Block) bool { return !hasSenders(b.Terms, &wire.Peers{List: c.From}, nil) }
+		if wider = slices.DeleteFunc(wider, other); len(wider) == 1 {
+			return wider[0].ID, nil
+		}
+	}
+	if p, refused := errors.AsType[*client.Problem](err); refused {
+		p.Detail = "--from: " + p.Detail
+	}
+	return id, err
 }
 
 // candidates returns the blocks with the wanted reason that are on exactly the target, and those that are on more.

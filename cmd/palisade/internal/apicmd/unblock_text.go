@@ -21,6 +21,9 @@ func unblockText(b *client.Block) string {
 				freed = append(freed, exceptionText(e))
 			}
 		}
+		if b.Target.AllVMs { // a filter, whose exceptions are senders
+			return "stays " + b.State + ", except for " + strings.Join(freed, ", ")
+		}
 		return "stays " + briefCondition(b) + ", except " + strings.Join(freed, ", ")
 	case u.Action == "scheduled" && b.State == "active":
 		return "stays " + briefCondition(b) + " for now"

@@ -11,7 +11,6 @@
   import { fleet } from '../../lib/state.svelte';
   import type { Block, Effect, Target } from '../../lib/types';
   import { ui } from '../../lib/ui.svelte';
-  import { filterTexts } from '../filters/texts';
   import CauseFields from './CauseFields.svelte';
   import { ExemptionForm } from './form.svelte';
   import GrantPreview from './GrantPreview.svelte';
@@ -34,7 +33,6 @@
   /** The blocks that cut the subject off despite the exemption; null until the preview has been read. */
   let obstacles = $state.raw<string[] | null>(null);
   const refusal = $derived.by(() => {
-    if (block?.effect.protects && form.subject?.prefix) return filterTexts().needCustomer; // no address can be exempt from a filter
     if (!letsIn) return '';
     if (!obstacles) return t().common.loading;
     return obstacles.length ? texts.staysOut(obstacles.join(', ')) : '';
