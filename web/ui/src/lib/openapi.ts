@@ -2393,6 +2393,7 @@ export interface components {
             vms?: components["schemas"]["VMOverview"][];
         };
         OwnerEffect: {
+            effect?: components["schemas"]["Effect"];
             id?: string;
             kind: string;
         };
@@ -2497,6 +2498,7 @@ export interface components {
             block: string;
             effect: components["schemas"]["Effect"];
             ends_at?: string;
+            former_owner?: string;
             not_in_force?: string;
             reason: string;
             starts_at?: string;
@@ -3488,6 +3490,7 @@ export interface components {
             gone_at?: string;
             guarded_source?: components["schemas"]["SourceGuard"];
             id: string;
+            kept_blocks?: string[];
             kind: string;
             label?: string;
             life?: number;
@@ -3534,6 +3537,7 @@ export interface components {
             history_since: number;
             holds: components["schemas"]["Block"][];
             id: string;
+            kept_blocks?: string[];
             kind: string;
             label?: string;
             life?: number;
@@ -3610,6 +3614,7 @@ export interface components {
             addresses?: string[] | null;
             do_not_block_until?: string | null;
             name?: string;
+            new_customer?: boolean;
             owner?: string | null;
             same_customer?: boolean;
             /** @enum {string} */
@@ -3619,6 +3624,7 @@ export interface components {
             addresses?: string[];
             do_not_block_until?: string;
             name?: string;
+            new_customer?: boolean;
             owner?: string;
             same_customer?: boolean;
             /** @enum {string} */
