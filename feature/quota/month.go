@@ -56,9 +56,8 @@ func (a *handlers) monthUsage(ctx context.Context, f api.Fleet, in *monthInput) 
 }
 
 func addSuccessors(items []trafficOfVM, view *fsm.View) {
-	heirs := state.HeirsOf(view)
 	for i, item := range items {
-		if present := shared.LastReplacement(view, cmp.Or(heirs[item.VM], item.VM)); present != item.VM {
+		if present := shared.LastReplacement(view, state.HeirOf(view, item.VM)); present != item.VM {
 			items[i].Successor = present
 		}
 	}

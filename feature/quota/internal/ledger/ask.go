@@ -3,14 +3,12 @@ package ledger
 import (
 	"cmp"
 	"slices"
-	"sync"
 	"time"
 
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/state"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/node/filestore"
-	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // AskUsed asks a node what it has counted for each quota in the present period, and AskRows for its rows of one quota.
@@ -67,51 +65,6 @@ func JoinRows(rows []Row) (joined []Row) {
 		sum.Traffic, sum.Waived, sum.Gap = sum.Plus(r.Traffic), sum.Waived.Plus(r.Waived), cmp.Or(r.Gap, sum.Gap)
 	}
 	return joined
-}
-
-// Used answers AskUsed.
-func (rd *Reader) Used(dir *filestore.Dir, question UsedQuestion) *UsedAnswer {
-	view, now, account := rd.Node.View(), rd.Node.Now(), question.Account
-	since := now.Add(-state.LongestPeriod)
-	e, err := rd.Extract(dir, since)
-	if err != nil {
-		return nil
-	}
-	var rows []Row
-	if account == "" {
-		rows = e.Rows(since)
-	} else { // a row without an owner can count for a later one
-		rows = e.rowsWhere(since, func(_, owner string) bool { return owner == account || owner == "" })
-	}
-	type customer struct{ vm, owner, firstOwner string }
-	type present struct {
-		id  string
-		key state.SumKey
-	}
-	heirs := sync.OnceValue(func() map[string]string { return state.HeirsOf(view) })
-	out, quotas := &UsedAnswer{map[string]NodeSum{}}, map[customer][]present{}
-	for _, r := range rd.withFirstOwners(rows) {
-		of, known := quotas[customer{r.VM, r.Owner, r.FirstOwner}]
-		if !known {
-			vm := r.VM
-			if state.IsGone(view, vm) {
-				vm = cmp.Or(heirs()[vm], vm)
-			}
-			for _, q := range state.QuotasOf(view, shared.LastReplacement(view, vm), r.Owner) {
-				asked := account == "" || q.Owner == account
-				if asked && q.OwnerOf(r.RowKey, r.FirstOwner) == q.Owner {
-					of = append(of, present{q.ID, q.KeyAt(now)})
-				}
-			}
-			quotas[customer{r.VM, r.Owner, r.FirstOwner}] = of
-		}
-		for _, q := range of {
-			if r.From >= q.key.Start {
-				out.Of[q.id] = NodeSum{q.key, out.Of[q.id].Plus(r.Traffic)}
-			}
-		}
-	}
-	return out
 }
 
 // RowsQuestion selects the rows of some VMs or of an account.

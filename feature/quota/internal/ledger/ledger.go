@@ -181,9 +181,7 @@ func (l *Ledger) OpenNext(now time.Time) {
 	next := l.Open
 	next.sums, next.Rates = NewPage().sums, nil
 	next.Opened = bill.Later(now.UTC(), l.Open.Opened.Add(time.Millisecond))
-	for _, until := range l.Open.BookedUntil {
-		next.Opened = bill.Later(next.Opened, until)
-	}
+	next.Opened = bill.Later(next.Opened, l.Open.lastBooking())
 	l.turnTo(next.FileName(max(DayOf(now), DayOfFile(l.Name))), next)
 }
 

@@ -23,8 +23,11 @@ func TestAnExtractOfSomeOwnersHasAllTheirRows(t *testing.T) {
 	}
 	for range 100 {
 		e, owners := &Extract{pages: pages}, []string{owner(), owner(), owner()}[:random.IntN(4)]
-		want := slices.DeleteFunc(e.Rows(time.Time{}), func(r Row) bool { return !slices.Contains(owners, r.Owner) })
-		if e.OnlyOf(owners); !slices.Equal(e.Rows(time.Time{}), want) {
+		vms := []string{strconv.Itoa(random.IntN(30)), strconv.Itoa(random.IntN(30))}[:random.IntN(3)]
+		want := slices.DeleteFunc(e.Rows(time.Time{}), func(r Row) bool {
+			return r.Owner == "" && !slices.Contains(vms, r.VM) || r.Owner != "" && !slices.Contains(owners, r.Owner)
+		})
+		if e.OnlyOf(owners, vms); !slices.Equal(e.Rows(time.Time{}), want) {
 			t.Fatalf("the rows of %q are %v, want %v", owners, e.Rows(time.Time{}), want)
 		}
 	}

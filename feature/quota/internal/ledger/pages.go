@@ -33,13 +33,14 @@ type Extract struct {
 	dir     *filestore.Dir
 	rates   *pageCache[pageRates]
 	pages   []extractPage // the oldest first
-	owners  []string      // nil: all; see OnlyOf
+	owners  []rowOwner    // nil: all; see OnlyOf
 	damaged []string      // the days whose pages can't be read
 }
 
 type extractPage struct {
 	*sums
 	file  filestore.File
+	end   time.Time // see lastBooking
 	open  bool
 	rates []RowRates // only of the open page
 
@@ -64,7 +65,7 @@ func (rd *Reader) Extract(dir *filestore.Dir, since time.Time) (*Extract, error)
 	for _, f := range files {
 		switch s, err := rd.cachedSums.read(dir, f); {
 		case err == nil:
-			e.pages = append(e.pages, extractPage{sums: &s.sums, byOwner: &s.byOwner, file: f})
+			e.pages = append(e.pages, extractPage{sums: &s.sums, byOwner: &s.byOwner, file: f, end: s.end()})
 		case errors.Is(err, filestore.ErrDamaged):
 			e.damaged = append(e.damaged, DayOfFile(f.Name))
 		case !errors.Is(err, fs.ErrNotExist):
@@ -81,7 +82,9 @@ func (rd *Reader) Extract(dir *filestore.Dir, since time.Time) (*Extract, error)
 	}
 	slices.Sort(e.damaged)
 	e.damaged = slices.Compact(e.damaged)
-	e.pages = append(e.pages, extractPage{sums: &open.Open.sums, file: filestore.File{Name: open.Name}, open: true, rates: open.Open.Rates})
+	e.pages = append(e.pages, extractPage{
+		sums: &open.Open.sums, file: filestore.File{Name: open.Name}, end: open.Open.lastBooking(), open: true, rates: open.Open.Rates,
+	})
 	slices.SortFunc(e.pages, func(a, b extractPage) int { return strings.Compare(a.file.Name, b.file.Name) })
 	return e, nil
 }
@@ -125,16 +128,33 @@ func (rd *Reader) originOf(dir *filestore.Dir) string {
 	return ""
 }
 
-// each calls take with each page, and with a function that says whether the page's traffic of a VM counts; see sums.BookedUntil.
+// each calls take with each page, and with what counts returns for it.
 func (e *Extract) each(take func(p *extractPage, counts func(vm string) bool)) {
-	booked := map[string]time.Time{}
 	for i := range e.pages {
-		p := &e.pages[i]
-		take(p, func(vm string) bool { return p.open || p.Opened.IsZero() || !p.Opened.Before(booked[vm]) })
-		for vm, until := range p.BookedUntil {
-			booked[vm] = bill.Later(booked[vm], until)
+		take(&e.pages[i], e.counts(i))
+	}
+}
+
+// counts returns a function that says whether a VM's traffic in the page with an index counts; see sums.BookedUntil.
+func (e *Extract) counts(index int) func(vm string) bool {
+	page := &e.pages[index]
+	var overlapping []*sums // none, unless pages were lost and have come back
+	for i := range e.pages[:index] {
+		if earlier := &e.pages[i]; !page.open && !page.Opened.IsZero() && page.Opened.Before(earlier.end) {
+			overlapping = append(overlapping, earlier.sums)
 		}
 	}
+	return func(vm string) bool {
+		return !slices.ContainsFunc(overlapping, func(earlier *sums) bool { return page.Opened.Before(earlier.BookedUntil[vm]) })
+	}
+}
+
+// lastBooking returns the latest time in BookedUntil.
+func (s *sums) lastBooking() (last time.Time) {
+	for _, until := range s.BookedUntil {
+		last = bill.Later(last, until)
+	}
+	return last
 }
 
 // Rows returns the rows that begin at a time or later. Rows of different pages can have the same key.

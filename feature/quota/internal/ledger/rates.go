@@ -2,6 +2,7 @@ package ledger
 
 import (
 	"encoding/binary"
+	"math/bits"
 	"slices"
 	"time"
 
@@ -22,6 +23,11 @@ func SlotOf(t time.Time) int { return int(t.UnixMilli() / SlotTime.Milliseconds(
 type packed []byte
 
 func pack(slots []uint64) (p packed) {
+	size := 0
+	for _, bytes := range slots {
+		size += (bits.Len64(bytes|1) + 6) / 7
+	}
+	p = slices.Grow(p, size)
 	for _, bytes := range slots {
 		p = binary.AppendUvarint(p, bytes)
 	}
@@ -70,6 +76,12 @@ type RowRates struct {
 
 // Series are unpacked rates.
 type Series struct{ In, Out []uint64 }
+
+// SeriesFor returns an empty series with room for the slots of a period up to a time.
+func SeriesFor(start, until time.Time) Series {
+	slots := min(max(SlotOf(until)-SlotOf(start)+1, 0), maxSlots)
+	return Series{make([]uint64, 0, slots), make([]uint64, 0, slots)}
+}
 
 // Plus adds rates that begin at the slot offset. Like append, it may reuse the memory of s.
 func (s Series) Plus(r Rates, offset int) Series {

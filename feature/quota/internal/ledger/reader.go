@@ -11,12 +11,13 @@ import (
 
 // Reader answers questions from this node's ledger and from its copies of other ledgers. It is safe for concurrent use.
 type Reader struct {
-	Node        feature.Node
-	Store       *filestore.Store
-	Past        tenancy.Reader
-	withOwn     func(use func(*Ledger)) error
-	cachedSums  *pageCache[closedSums]
-	cachedRates *pageCache[pageRates]
+	Node          feature.Node
+	Store         *filestore.Store
+	Past          tenancy.Reader
+	withOwn       func(use func(*Ledger)) error
+	cachedSums    *pageCache[closedSums]
+	cachedRates   *pageCache[pageRates]
+	cachedTallies *tallyCache
 }
 
 // NewReader returns the reader of a store. withOwn gives it exclusive access to the ledger that this node writes.
@@ -24,6 +25,7 @@ func NewReader(n feature.Node, store *filestore.Store, withOwn func(use func(*Le
 	return &Reader{
 		Node: n, Store: store, withOwn: withOwn,
 		cachedSums: newPageCache[closedSums](keepSums), cachedRates: newPageCache[pageRates](keepRates),
+		cachedTallies: &tallyCache{of: map[*filestore.Dir]*cachedTallies{}},
 	}
 }
 

@@ -1,33 +1,23 @@
 package ledger
 
 import (
-	"slices"
 	"time"
 
 	"github.com/palisade/palisade/internal/node/filestore"
 )
 
-// rowsWhere returns those of Rows that keep selects. It is for a few VMs: it copies only their rows, and looks only at their bookings.
+// rowsWhere returns those of Rows that keep selects. It is for a few VMs, and copies only their rows.
 func (e *Extract) rowsWhere(since time.Time, keep func(vm, owner string) bool) (rows []Row) {
 	from := since.UnixMilli()
 	for i := range e.pages {
-		page := &e.pages[i]
+		page, counts := &e.pages[i], e.counts(i)
 		for j := range page.Rows {
-			if r := &page.Rows[j]; r.From >= from && keep(r.VM, r.Owner) && !e.superseded(i, r.VM) {
+			if r := &page.Rows[j]; r.From >= from && keep(r.VM, r.Owner) && counts(r.VM) {
 				rows = append(rows, *r)
 			}
 		}
 	}
 	return rows
-}
-
-// superseded reports whether an earlier page has booked a VM's traffic of the page with this index; see sums.BookedUntil.
-func (e *Extract) superseded(index int, vm string) bool {
-	page := &e.pages[index]
-	if page.open || page.Opened.IsZero() {
-		return false
-	}
-	return slices.ContainsFunc(e.pages[:index], func(earlier extractPage) bool { return page.Opened.Before(earlier.BookedUntil[vm]) })
 }
 
 // RowsOfVMs is RowsSince for a few VMs.

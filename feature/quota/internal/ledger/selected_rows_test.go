@@ -24,10 +24,11 @@ func TestTheRowsOfOneQuotaAreThoseAmongAllRows(t *testing.T) {
 			for range 8 {
 				page.Rows = append(page.Rows, Row{RowKey: state.RowKey{VM: someID(), Owner: someID(), From: someTime().UnixMilli()}})
 			}
+			page.end = page.lastBooking()
 			e.pages = append(e.pages, page)
 		}
 		q, since := state.Quota{VMs: []string{someID()}, Account: someID()}, someTime()
-		want := slices.DeleteFunc(e.Rows(since), func(r Row) bool { return !q.Has(r.VM, r.Owner) })
+		want := slices.DeleteFunc(recountRows(e, since), func(r Row) bool { return !q.Has(r.VM, r.Owner) })
 		if got := e.rowsWhere(since, q.Has); !slices.Equal(got, want) {
 			t.Fatalf("the rows are %v, want %v", got, want)
 		}

@@ -8,7 +8,6 @@ import (
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/feature/quota/internal/bill"
 	"github.com/palisade/palisade/feature/quota/internal/state"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/node/filestore"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -19,42 +18,41 @@ import (
 // Totals answers usage.AskPublic.
 func (rd *Reader) Totals(dir *filestore.Dir, question usage.TotalsQuestion) *usage.Totals {
 	view, now := rd.Node.View(), rd.Node.Now()
-	since := usage.Begin(incident.TrafficMonth, now)
-	e, err := rd.Extract(dir, since)
+	all, err := rd.talliesAt(dir, now)
 	if err != nil {
 		return nil
 	}
-	rows := rd.withFirstOwners(e.rowsFor(view, question, since))
 	out := &usage.Totals{Of: map[string]usage.Sum{}, FirstOwners: map[string]string{}}
 	for _, kind := range []string{incident.TrafficDay, incident.TrafficMonth} {
-		sum := usage.Sum{Begin: usage.Begin(kind, now), Bytes: map[string]map[string]uint64{}}
-		for _, r := range rows {
-			if r.Start().Before(sum.Begin) {
-				continue
-			}
-			vm := shared.LastReplacement(view, r.VM)
-			sum.Add(r.Owner, vm, r.In+r.Out)
-			if r.FirstOwner != "" {
-				out.FirstOwners[vm] = r.FirstOwner
+		out.Of[kind] = usage.Sum{Begin: usage.Begin(kind, now), Bytes: map[string]map[string]uint64{}}
+	}
+	latest := map[string]int64{} // by VM: the beginning of the row that has given it its first owner
+	for t := range all.all {
+		vm := shared.LastReplacement(view, t.vm) // a VM has the traffic of those that it has replaced
+		if !asksFor(question, vm, t.owner) {
+			continue
+		}
+		for _, total := range out.Of {
+			if sums := t.since(total.Begin.UnixMilli()); len(sums) > 0 {
+				total.Add(t.owner, vm, sums[0].In+sums[0].Out)
 			}
 		}
-		out.Of[kind] = sum
+		if t.owner != "" {
+			continue
+		}
+		periods := rd.Past.Read(view).Periods(t.vm)
+		for row := range t.rowsSince(max(out.Of[incident.TrafficMonth].Begin.UnixMilli(), latest[vm])) {
+			if first := state.FirstOwner(view, periods, row); first != "" {
+				out.FirstOwners[vm], latest[vm] = first, row.From
+			}
+		}
 	}
 	return out
 }
 
-// rowsFor returns the rows that a question needs. A VM has the traffic of those that it has replaced.
-func (e *Extract) rowsFor(view *fsm.View, question usage.TotalsQuestion, since time.Time) []Row {
-	if len(question.VMs) == 0 && question.Account == "" {
-		return e.Rows(since)
-	}
-	asked := map[string]bool{}
-	return e.rowsWhere(since, func(vm, owner string) bool {
-		if _, known := asked[vm]; !known {
-			asked[vm] = slices.Contains(question.VMs, shared.LastReplacement(view, vm))
-		}
-		return asked[vm] || owner != "" && owner == question.Account
-	})
+// asksFor reports whether a question needs the traffic of a VM with an owner.
+func asksFor(q usage.TotalsQuestion, vm, owner string) bool {
+	return len(q.VMs) == 0 && q.Account == "" || slices.Contains(q.VMs, vm) || owner != "" && owner == q.Account
 }
 
 func (rd *Reader) ownExtract(since time.Time) (*Extract, error) {

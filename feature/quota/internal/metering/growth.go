@@ -2,6 +2,7 @@ package metering
 
 import (
 	"context"
+	"maps"
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/reconcile"
@@ -15,7 +16,7 @@ const reportSteps = 100
 
 // ReportGrowth makes this node report early when a quota fills quickly, until ctx ends.
 func (m *Meter) ReportGrowth(ctx context.Context) error {
-	var reported map[string]ledger.NodeSum
+	reported := map[string]ledger.NodeSum{}
 	round := func(context.Context) (time.Duration, error) {
 		view := m.node.View()
 		if !state.AnyQuota(view) {
@@ -25,7 +26,7 @@ func (m *Meter) ReportGrowth(ctx context.Context) error {
 		if err != nil {
 			return reconcile.Idle, err
 		}
-		if used := m.Reader.Used(own, ledger.UsedQuestion{}); used != nil && hasGrown(view, reported, used.Of) {
+		if used := m.Reader.UsedLately(own); used != nil && hasGrown(view, reported, used.Of) {
 			reported = used.Of
 			m.node.Reports.Changed(string(ledger.AskUsed))
 		}
@@ -34,11 +35,16 @@ func (m *Meter) ReportGrowth(ctx context.Context) error {
 	return reconcile.Loop{Node: &m.node, Wake: m.booked, Reconcile: round}.Run(ctx)
 }
 
+// hasGrown reports whether a sum has grown by a step. Sums lose VMs when a new page is opened, so it lowers those in before to match.
 func hasGrown(view *fsm.View, before, now map[string]ledger.NodeSum) bool {
+	maps.DeleteFunc(before, func(id string, earlier ledger.NodeSum) bool { return now[id].Key != earlier.Key })
 	for id, sum := range now {
 		earlier := before[id]
-		if earlier.Key != sum.Key {
-			earlier = ledger.NodeSum{}
+		if sum.In < earlier.In || sum.Out < earlier.Out {
+			earlier, before[id] = sum, sum
+		}
+		if sum == earlier {
+			continue
 		}
 		if q, known := state.Load(view, id); known && q.Counted(sum.Traffic) > q.Counted(earlier.Traffic)+q.Bytes/reportSteps {
 			return true

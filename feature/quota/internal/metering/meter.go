@@ -248,7 +248,10 @@ func (m *Meter) beginReadings(ctx context.Context, p *plan, nics map[string]coun
 	_, counting := counted(p)
 	now, changed := m.node.Now(), page.Counting != counting
 	for element, r := range page.Readings {
-		key := state.RowOf(p.View, nics[element].vm, now)
+		key := r.Row // endReadings has just brought it up to date
+		if added[element] != nil || key.VM != nics[element].vm {
+			key = state.RowOf(p.View, nics[element].vm, now)
+		}
 		changed = changed || r.Row != key || r.Device != nics[element].Device
 		r.Row, r.NICMatch = key, nics[element].NICMatch
 		switch isNew := added[element] != nil; {

@@ -1,6 +1,7 @@
 package state
 
 import (
+	"cmp"
 	"slices"
 	"time"
 
@@ -29,28 +30,16 @@ func SuccessionsOf(view *fsm.View) Successions {
 	return s
 }
 
-// HeirsOf returns, for each VM that is gone, the VM whose quota counts its traffic. The quotas know that for longer than the successions
-// are kept.
-func HeirsOf(view *fsm.View) map[string]string {
-	heirs := map[string]string{}
-	for _, q := range inheritedQuotas(view) {
-		for _, vm := range q.VMs {
-			if vm != q.VM && IsGone(view, vm) {
-				heirs[vm] = q.VM
-			}
+// HeirOf returns the VM whose quota counts the traffic of one that is gone, and otherwise vm. The quotas know that for longer than the
+// successions are kept.
+func HeirOf(view *fsm.View, vm string) string {
+	heir := vm
+	for id := range quotasByOrigin.IDs(view, objects.OfVM+vm) {
+		if IsGone(view, vm) {
+			heir = cmp.Or(VMOf(id), vm)
 		}
 	}
-	return heirs
-}
-
-// inheritedQuotas returns the quotas of VMs that have replaced others.
-func inheritedQuotas(view *fsm.View) (all []*Quota) {
-	for o := range quotasByOrigin.Objects(view, inheritedKey) {
-		if q, ok := Load(view, o.ID); ok {
-			all = append(all, q)
-		}
-	}
-	return all
+	return heir
 }
 
 // IsGone reports whether a VM was deleted or replaced.

@@ -8,13 +8,11 @@ import (
 // KindQuota is the kind of the objects that hold quotas.
 var KindQuota = objects.Extend[Quota](shared.Quotas)
 
-const inheritedKey = "inherited"
-
-// quotasByOrigin finds the few quotas that also count the traffic of other VMs than their own: all of them, or those for one such VM.
+// quotasByOrigin finds the few quotas that also count the traffic of other VMs than their own, by these VMs.
 var quotasByOrigin = KindQuota.Index(func(id string, q *Quota) (keys []string) {
 	for _, vm := range q.VMs {
 		if objects.OfVM+vm != id {
-			keys = append(keys, objects.OfVM+vm, inheritedKey)
+			keys = append(keys, objects.OfVM+vm)
 		}
 	}
 	return keys

@@ -134,11 +134,14 @@ func lineRates(rd *ledger.Reader, dir *filestore.Dir, q RatesQuestion) *[]ledger
 		return nil
 	}
 	s, sums := NewLineIndex(rd.Node.View(), &rd.Past, q.Selection), map[LineKey]ledger.Series{}
-	owners := []string{""} // a row without an owner can count for a later one
+	var accounts, vms []string
 	for _, k := range q.Lines {
-		sums[k], owners = ledger.Series{}, append(owners, k.Account)
+		sums[k], accounts = ledger.SeriesFor(time.UnixMilli(k.Start), q.Now), append(accounts, k.Account)
+		if k.VM != "" { // only the line of a VM can have rows without an owner
+			vms = append(append(vms, k.VM), s.UpToDate(k.QuotaID()).Inherited...)
+		}
 	}
-	e.OnlyOf(owners)
+	e.OnlyOf(accounts, vms)
 	wanted := map[state.RowKey][]LineKey{}
 	for _, r := range ledger.JoinRows(e.Rows(q.since())) {
 		for _, k := range s.linesOf(&r) {
