@@ -3,6 +3,8 @@ package enforcing
 import (
 	"cmp"
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/agent/drops"
@@ -39,8 +41,47 @@ func (e *Enforcer) fail(what string, err error) {
 	e.behind(what + ": " + err.Error())
 }
 
-// receipt returns the receipt of a block that is not on a list. An error only means that the counters could not be read.
-func (e *Enforcer) receipt(ctx context.Context, b *fsm.Block) (fsm.BlockReport, error) {
+// uncounted is a receipt without the counters of its elements.
+type uncounted struct {
+	fsm.BlockReport
+	elements []enforce.Element
+	first    counters
+}
+
+// receipts returns the receipts of blocks that are not on lists, with one query to the kernel. An error only means that the counters could
+// not be read.
+func (e *Enforcer) receipts(ctx context.Context, blocks []*fsm.Block) (all []fsm.BlockReport, err error) {
+	elements := map[enforce.Element]bool{} // blocks can share them
+	drafts := make([]uncounted, len(blocks))
+	for i, b := range blocks {
+		drafts[i] = e.draftReceipt(b)
+		for _, el := range drafts[i].elements {
+			elements[el] = true
+		}
+	}
+	var now counters
+	if len(elements) > 0 {
+		now, err = e.kernel.Counters(ctx, slices.Collect(maps.Keys(elements)))
+	}
+	all = make([]fsm.BlockReport, len(blocks))
+	for i, d := range drafts {
+		if all[i] = d.BlockReport; len(d.elements) == 0 {
+			continue
+		}
+		own := make(counters, len(d.elements))
+		for _, el := range d.elements {
+			if c, found := now[el]; found {
+				own[el] = c
+			}
+		}
+		c := more(own, d.first)
+		all[i].Packets, all[i].Bytes = c.Packets, c.Bytes
+	}
+	return all, err
+}
+
+// draftReceipt returns what is known about a block without asking the kernel.
+func (e *Enforcer) draftReceipt(b *fsm.Block) uncounted {
 	e.mu.Lock()
 	r := fsm.BlockReport{Enforced: !e.startAt.IsZero() && e.enforced >= b.Index, Index: e.enforced, At: e.startAt}
 	if e.startAt.IsZero() && b.State == fsm.BlockActive { // not caught up yet: the kernel has all blocks up to e.added.Index
@@ -68,14 +109,8 @@ func (e *Enforcer) receipt(ctx context.Context, b *fsm.Block) (fsm.BlockReport, 
 	}
 	r.Open = cmp.Or(r.Open, openDevices(e.store.View(), b, local))
 	r.Enforced = r.Enforced && r.Open == ""
-	var err error
-	if len(els) > 0 {
-		var counters map[enforce.Element]enforce.Counter
-		counters, err = e.kernel.Counters(ctx, els)
-		c = more(counters, first)
-	}
 	r.Packets, r.Bytes = c.Packets, c.Bytes
-	return r, err
+	return uncounted{r, els, first}
 }
 
 // Series returns what was dropped in each step of the last hour and of the last day. The caller must run it.

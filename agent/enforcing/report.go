@@ -3,6 +3,7 @@ package enforcing
 import (
 	"cmp"
 	"context"
+	"slices"
 	"strings"
 	"time"
 
@@ -42,42 +43,59 @@ func (e *Enforcer) Report(ctx context.Context, q fsm.Query) fsm.Report {
 		return rep
 	}
 	rep.Blocks = make(map[string]fsm.BlockReport, min(len(q.Blocks), fsm.MaxQueryBlocks))
-	passive := e.passive() // reads files
+	var blocks []*fsm.Block
 	for _, id := range q.Blocks[:min(len(q.Blocks), fsm.MaxQueryBlocks)] {
 		if b, ok := view.Block(id); ok {
-			rep.Blocks[id] = e.wholeReceipt(ctx, view, b, passive)
+			blocks = append(blocks, b)
 		}
+	}
+	passive := e.passive() // reads files
+	for some := range slices.Chunk(blocks, receiptsAtOnce) {
+		e.addReceipts(ctx, rep.Blocks, view, some, passive)
 	}
 	return rep
 }
 
+// receiptsAtOnce limits one query for counters, because new blocks wait for it.
+const receiptsAtOnce = 32
+
 // Receipt reports whether this node's kernel enforces a block, since when, and what it dropped. If the counters can't be read, the rest of
 // the receipt is still valid.
 func (e *Enforcer) Receipt(ctx context.Context, view *fsm.View, b *fsm.Block) fsm.BlockReport {
-	return e.wholeReceipt(ctx, view, b, e.passive())
+	one := map[string]fsm.BlockReport{}
+	e.addReceipts(ctx, one, view, []*fsm.Block{b}, e.passive())
+	return one[b.ID]
 }
 
-// wholeReceipt is Receipt for a caller that knows why this node is passive; "" if it is not.
-func (e *Enforcer) wholeReceipt(ctx context.Context, view *fsm.View, b *fsm.Block, passive string) fsm.BlockReport {
-	if passive != "" && b.State == fsm.BlockActive {
-		return fsm.BlockReport{Open: passive}
-	}
-	if b.Target.List != "" {
-		return e.lists.Receipt(view, b)
-	}
-	report, err := e.receipt(context.WithoutCancel(ctx), b)
-	if err != nil {
-		e.log.Warn("can't read the counters of a block", "block", b.ID, "err", err)
-	}
-	for _, r := range e.reconcilers {
-		if r.enforces(b) {
-			r.complete(ctx, b, &report)
+// addReceipts adds the receipts of blocks by their ids. passive says why this node is passive; "" if it is not.
+func (e *Enforcer) addReceipts(ctx context.Context, to map[string]fsm.BlockReport, view *fsm.View, blocks []*fsm.Block, passive string) {
+	var others []*fsm.Block
+	for _, b := range blocks {
+		switch {
+		case passive != "" && b.State == fsm.BlockActive:
+			to[b.ID] = fsm.BlockReport{Open: passive}
+		case b.Target.List != "":
+			to[b.ID] = e.lists.Receipt(view, b)
+		default:
+			others = append(others, b)
 		}
 	}
-	if list, _, named := view.List(b.SenderList()); named && b.State == fsm.BlockActive {
-		report.Enforced = report.Enforced && report.Index >= list.Revision
+	reports, err := e.receipts(context.WithoutCancel(ctx), others)
+	if err != nil {
+		e.log.Warn("can't read the counters of blocks", "first", others[0].ID, "blocks", len(others), "err", err)
 	}
-	return report
+	for i, b := range others {
+		report := &reports[i]
+		for _, r := range e.reconcilers {
+			if r.enforces(b) {
+				r.complete(ctx, b, report)
+			}
+		}
+		if list, _, named := view.List(b.SenderList()); named && b.State == fsm.BlockActive {
+			report.Enforced = report.Enforced && report.Index >= list.Revision
+		}
+		to[b.ID] = *report
+	}
 }
 
 // awaitFeatures waits for the tables of features, if these have the rules of a block in the query.
