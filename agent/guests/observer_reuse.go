@@ -70,6 +70,9 @@ func (o *Observer) TakenIDs() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	view := o.store.View()
+	if !idscope.AnyForeign(view, o.node) {
+		return ""
+	}
 	var texts []string
 	rest := o.vms
 	checkBefore := func(end string) { // both lists are sorted, so only the VMs that are not registered here need a lookup

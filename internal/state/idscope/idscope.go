@@ -59,6 +59,22 @@ func Foreign(view *fsm.View, vm *fsm.VM, node string) bool {
 	return there.Scope != "" && here.Scope != "" && there.Scope != here.Scope
 }
 
+// AnyForeign reports whether Foreign can be true of any VM.
+func AnyForeign(view *fsm.View, node string) bool {
+	own, known := view.Node(node)
+	if !known || len(own.IDScopes) == 0 {
+		return false
+	}
+	for other := range view.Nodes() {
+		for _, there := range other.IDScopes {
+			if slices.ContainsFunc(own.IDScopes, func(here fsm.IDScope) bool { return here.Scope != there.Scope }) {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // scopeOf returns the scope of a numbered VM. The default prefixes count also on nodes that have reported no scope.
 func scopeOf(view *fsm.View, vm *fsm.VM) (_ fsm.IDScope, numbered bool) {
 	scopes := []fsm.IDScope{{Driver: "proxmox", Prefix: "pve-"}, {Driver: "openvz", Prefix: "ct-"}}
