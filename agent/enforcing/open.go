@@ -34,6 +34,9 @@ func openNICs(v *fsm.View, b *fsm.Block, here iter.Seq2[string, []fsm.NIC], loos
 
 // openDevices returns which other device of a VM on this node lets traffic past a block, and why; "" if none does.
 func openDevices(v *fsm.View, b *fsm.Block, l enforce.Local) string {
+	if l.Devices.Len() == 0 { // as on most nodes; this runs for each row of a list of blocks
+		return ""
+	}
 	for id, devices := range l.Devices.All() {
 		vm, known := v.VM(id)
 		if !known || b.Target.VM != "" && b.Target.VM != id {

@@ -44,10 +44,19 @@ func (p packed) slots() (n int) {
 
 // addTo adds its slots to a series, beginning at an offset, and returns the series.
 func (p packed) addTo(slots []uint64, offset int) []uint64 {
-	slots = slices.Grow(slots, max(0, min(offset+p.slots(), maxSlots)-len(slots)))
+	if len(p) == 0 {
+		return slots
+	}
+	if end := min(offset+p.slots(), maxSlots); end > len(slots) {
+		slots = append(slots, make([]uint64, end-len(slots))...)
+	}
 	for bytes, n := binary.Uvarint(p); n > 0; bytes, n = binary.Uvarint(p) {
-		slots, p = AddAt(slots, offset, bytes), p[n:]
-		offset++
+		if offset >= 0 && offset < len(slots) {
+			slots[offset] += bytes
+		} else {
+			slots = AddAt(slots, offset, bytes)
+		}
+		p, offset = p[n:], offset+1
 	}
 	return slots
 }
@@ -77,11 +86,8 @@ type RowRates struct {
 // Series are unpacked rates.
 type Series struct{ In, Out []uint64 }
 
-// SeriesFor returns an empty series with room for the slots of a period up to a time.
-func SeriesFor(start, until time.Time) Series {
-	slots := min(max(SlotOf(until)-SlotOf(start)+1, 0), maxSlots)
-	return Series{make([]uint64, 0, slots), make([]uint64, 0, slots)}
-}
+// Emptied returns an empty series that reuses the memory of s.
+func (s Series) Emptied() Series { return Series{s.In[:0], s.Out[:0]} }
 
 // Plus adds rates that begin at the slot offset. Like append, it may reuse the memory of s.
 func (s Series) Plus(r Rates, offset int) Series {

@@ -160,12 +160,13 @@ func RatesQuestionFor(chosen Selection, lines []InvoiceLine) RatesQuestion {
 
 // AddPercentiles gives lines their percentiles, from the answers to AskRates for these lines.
 func AddPercentiles(lines []InvoiceLine, answers map[string]*[]ledger.Rates, now time.Time) {
+	var sum ledger.Series
 	for i := range lines {
 		line := &lines[i]
 		if line.Statement > 0 {
 			continue
 		}
-		sum := SumRates(answers, i)
+		sum = addRates(sum.Emptied(), answers, i)
 		if rated := sum.Total(); rated.In < line.In || rated.Out < line.Out { // the pages have no rates, or a node has failed since
 			continue
 		}
@@ -176,7 +177,11 @@ func AddPercentiles(lines []InvoiceLine, answers map[string]*[]ledger.Rates, now
 }
 
 // SumRates adds up the nodes' answers to AskRates for one line.
-func SumRates(answers map[string]*[]ledger.Rates, line int) (sum ledger.Series) {
+func SumRates(answers map[string]*[]ledger.Rates, line int) ledger.Series {
+	return addRates(ledger.Series{}, answers, line)
+}
+
+func addRates(sum ledger.Series, answers map[string]*[]ledger.Rates, line int) ledger.Series {
 	for _, a := range answers {
 		if line < len(*a) {
 			sum = sum.Plus((*a)[line], 0)

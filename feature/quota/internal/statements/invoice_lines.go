@@ -133,10 +133,10 @@ func lineRates(rd *ledger.Reader, dir *filestore.Dir, q RatesQuestion) *[]ledger
 	if err != nil {
 		return nil
 	}
-	s, sums := NewLineIndex(rd.Node.View(), &rd.Past, q.Selection), map[LineKey]ledger.Series{}
+	s, parts := NewLineIndex(rd.Node.View(), &rd.Past, q.Selection), map[LineKey][]*ledger.RowRates{}
 	var accounts, vms []string
 	for _, k := range q.Lines {
-		sums[k], accounts = ledger.SeriesFor(time.UnixMilli(k.Start), q.Now), append(accounts, k.Account)
+		parts[k], accounts = nil, append(accounts, k.Account)
 		if k.VM != "" { // only the line of a VM can have rows without an owner
 			vms = append(append(vms, k.VM), s.UpToDate(k.QuotaID()).Inherited...)
 		}
@@ -145,22 +145,27 @@ func lineRates(rd *ledger.Reader, dir *filestore.Dir, q RatesQuestion) *[]ledger
 	wanted := map[state.RowKey][]LineKey{}
 	for _, r := range ledger.JoinRows(e.Rows(q.since())) {
 		for _, k := range s.linesOf(&r) {
-			if _, asked := sums[k]; asked {
+			if _, asked := parts[k]; asked {
 				wanted[r.RowKey] = append(wanted[r.RowKey], k)
 			}
 		}
 	}
 	err = e.EachRates(func(key state.RowKey) bool { return wanted[key] != nil }, func(r *ledger.RowRates) {
 		for _, k := range wanted[r.RowKey] {
-			sums[k] = sums[k].Plus(r.Rates, ledger.SlotOf(r.Start())-ledger.SlotOf(time.UnixMilli(k.Start)))
+			parts[k] = append(parts[k], r)
 		}
 	})
 	if err != nil {
 		return nil
 	}
 	out := make([]ledger.Rates, len(q.Lines))
+	var sum ledger.Series // unpacked rates are large, so all lines use the same memory
 	for i, k := range q.Lines {
-		out[i] = sums[k].Packed()
+		sum = sum.Emptied()
+		for _, r := range parts[k] {
+			sum = sum.Plus(r.Rates, ledger.SlotOf(r.Start())-ledger.SlotOf(time.UnixMilli(k.Start)))
+		}
+		out[i] = sum.Packed()
 	}
 	return &out
 }
