@@ -65,7 +65,7 @@ func (s *Successor) text() string {
 // successors returns the VMs that have replaced others, the most urgent first. If nobody has accepted or declined yet, a VM is only
 // included while it lacks something of the old VM.
 func successors(b *belongings, now time.Time) []Successor {
-	view, out := b.view, append([]Successor{}, reusedIDs(b.view, now)...)
+	view, out := b.view, append([]Successor{}, reusedIDs(b, now)...)
 	for o, f := range kindFormer.All(view) {
 		gone, _ := view.VM(o.ID)
 		vm, known := view.VM(f.VM)
@@ -103,7 +103,7 @@ func (s *Successor) urgency() int {
 type output = feature.Output[Successors]
 
 func (w *worker) show(view *fsm.View) *output {
-	return &output{Body: Successors{Follow: Follow{followOf(view)}, Items: successors(&belongings{view}, w.node.Now())}}
+	return &output{Body: Successors{Follow: Follow{followOf(view)}, Items: successors(&belongings{view: view}, w.node.Now())}}
 }
 
 func (w *worker) routes() []api.Route {
@@ -154,7 +154,7 @@ func (w *worker) decision(verb, state, summary string) api.Route {
 		if reused {
 			ops = append(ops, decideReuse(vm, state))
 		}
-		for _, s := range successors(&belongings{f.View()}, w.node.Now()) {
+		for _, s := range successors(&belongings{view: f.View()}, w.node.Now()) {
 			if reused || s.VM != vm.ID && s.Gone != vm.ID {
 				continue
 			}

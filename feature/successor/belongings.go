@@ -14,7 +14,10 @@ import (
 )
 
 // belongings finds what belongs to the VMs of a state.
-type belongings struct{ view *fsm.View }
+type belongings struct {
+	view   *fsm.View
+	marked []*fsm.VM // see notable; nil if they are not known
+}
 
 // settings returns the objects of features that people have set for a VM.
 func (b *belongings) settings(vm *fsm.VM) []*fsm.Object {

@@ -146,7 +146,7 @@ func TestOnlySettingsWithAFreeNameReturnFromTheArchive(t *testing.T) {
 		{Kind: "ceilings", ID: "vm:pve-100"}, {Kind: "policy", ID: "taken"}, {Kind: "policy", ID: "free"}, {Kind: shared.LinkName, ID: "tunnel"},
 	}}
 	var got []string
-	for _, o := range (&belongings{state.View()}).settings(archived) {
+	for _, o := range (&belongings{view: state.View()}).settings(archived) {
 		got = append(got, o.Kind+" "+o.ID)
 	}
 	if want := []string{"ceilings vm:pve-100", "policy free"}; !slices.Equal(got, want) {

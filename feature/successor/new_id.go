@@ -1,7 +1,6 @@
 package successor
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
@@ -53,13 +52,13 @@ func (p *planner) restored(old, heir *fsm.VM, same []string) bool {
 
 // noteSources returns the steps that record existing VMs whose place a new one seems to take.
 func (p *planner) noteSources() (steps []step) {
-	for _, id := range slices.Sorted(maps.Keys(p.arrived)) {
-		heir, known := p.view.VM(id)
-		if !known || !isThere(heir) || p.now.Sub(p.arrived[id]) > remembered {
+	for heir := range p.notable() {
+		arrived, isNew := p.arrived[heir.ID]
+		if !isNew || !isThere(heir) || p.now.Sub(arrived) > remembered {
 			continue
 		}
 		for _, source := range withSameMAC(p.view, heir) {
-			if _, noted := p.known[source.ID]; noted || !p.arrived[source.ID].Before(p.arrived[id]) {
+			if _, noted := p.known[source.ID]; noted || !p.arrived[source.ID].Before(arrived) {
 				continue
 			}
 			if f, found := p.asSource(source, heir); found {

@@ -2,6 +2,7 @@ package successor
 
 import (
 	"cmp"
+	"iter"
 	"slices"
 	"strings"
 
@@ -16,9 +17,9 @@ import (
 
 // soldWhileBlocked names the VMs that still have blocks from before a sale, "" if there are none. A sale lifts nothing: the buyer gets the
 // same disk, and the seller may own both accounts. A block that somebody has edited since counts as reviewed.
-func soldWhileBlocked(view *fsm.View) string {
+func soldWhileBlocked(view *fsm.View, vms iter.Seq[*fsm.VM]) string {
 	var found text.Findings
-	for vm := range view.VMs("") {
+	for vm := range vms {
 		if vm.Sale == nil || vm.Sale.Seller == vm.Owner || !isThere(vm) {
 			continue
 		}
@@ -49,9 +50,9 @@ func renewedByPolicy(view *fsm.View, b *fsm.Block) bool {
 
 // changedClient names the VMs that have taken a restriction, a filter or a permission to another client, "" if there are none. Only staff
 // know whether the owner is wrong, two client records were merged, or the VM was sold.
-func changedClient(view *fsm.View) string {
+func changedClient(view *fsm.View, vms iter.Seq[*fsm.VM]) string {
 	var found text.Findings
-	for vm := range view.VMs("") {
+	for vm := range vms {
 		if vm.ServiceMove == nil && len(vm.FormerOwners) == 0 || !isThere(vm) {
 			continue
 		}

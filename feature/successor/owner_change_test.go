@@ -18,7 +18,7 @@ func TestStaffAreToldIfAVMTakesPermissionToSpoofToAnotherClient(t *testing.T) {
 		state.Apply(fsm.ObserveVM{ID: "web", Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
 		state.Apply(fsm.DeclareVM{ID: "web", Owner: "ann", SourceGuard: setting})
 		state.Apply(fsm.DeclareVM{ID: "web", Owner: "bob", OwnerOnly: true, ByBilling: true, SameService: true})
-		if got := changedClient(state.View()); got != want {
+		if got := changedClient(state.View(), state.View().VMs("")); got != want {
 			t.Errorf("with the setting %q, the problem is %q, want %q", setting, got, want)
 		}
 	}

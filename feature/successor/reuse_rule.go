@@ -102,7 +102,7 @@ func inheritedBlocks(view *fsm.View, vm *fsm.VM) []*fsm.Block {
 
 // answerReuses returns the steps that answer the questions about reused ids which need no person.
 func (p *planner) answerReuses() (steps []step) {
-	for vm := range questioned(p.view) {
+	for vm := range p.questioned() {
 		if answer := answerReuse(p.view, vm, p.now); answer != "" {
 			steps = append(steps, step{ops: []fsm.Op{decideReuse(vm, answer)}})
 		}

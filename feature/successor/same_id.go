@@ -16,9 +16,9 @@ import (
 // nor hit the next customer while the leader thinks. Only the undecided cases are left for this file.
 
 // questioned iterates over the existing VMs that have the id of an earlier one, and may belong to another customer.
-func questioned(view *fsm.View) iter.Seq[*fsm.VM] {
+func (b *belongings) questioned() iter.Seq[*fsm.VM] {
 	return func(yield func(*fsm.VM) bool) {
-		for vm := range view.VMs("") {
+		for vm := range b.notable() {
 			if vm.Predecessor != nil && isThere(vm) && !yield(vm) {
 				return
 			}
@@ -27,8 +27,9 @@ func questioned(view *fsm.View) iter.Seq[*fsm.VM] {
 }
 
 // reusedIDs returns the questions about reused ids that people have to answer.
-func reusedIDs(view *fsm.View, now time.Time) (out []Successor) {
-	for vm := range questioned(view) {
+func reusedIDs(of *belongings, now time.Time) (out []Successor) {
+	view := of.view
+	for vm := range of.questioned() {
 		p := vm.Predecessor
 		if now.Sub(p.Since) < answerTime && len(blocksAtStake(view, vm)) == 0 {
 			continue

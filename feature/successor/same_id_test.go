@@ -68,7 +68,7 @@ func TestTheQuestionAboutAReusedIDNamesFilters(t *testing.T) {
 		old := b.Apply(fsm.DeclareVM{ID: "pve-100", Owner: "ann"}).VM
 		b.keepVisitorFrom(old.ID)
 		b.Apply(fsm.ObserveVM{ID: old.ID, Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1, Reuse: &fsm.Reuse{Revision: old.Revision}})
-		asked := reusedIDs(b.View(), time.Now().Add(answerTime))
+		asked := reusedIDs(&belongings{view: b.View()}, time.Now().Add(answerTime))
 		if len(asked) != 1 || !slices.Contains(asked[0].Settings, "filters") {
 			b.t.Errorf("the questions are %+v", asked)
 		}

@@ -120,7 +120,7 @@ func TestADeclineHoldsOnlyForTheVMThatItNames(t *testing.T) {
 			b.see("new", "web2", 2, "192.0.2.2")
 			b.bind(syncstate.Service{ID: "1", State: syncstate.Active, VM: "new", PreviousVM: "old", PreviousLife: old.Life})
 			gone, _ := b.View().VM("old")
-			p := &planner{belongings: &belongings{b.View()}, now: time.Now(), arrived: map[string]time.Time{"new": time.Now()}}
+			p := &planner{belongings: &belongings{view: b.View()}, now: time.Now(), arrived: map[string]time.Time{"new": time.Now()}}
 			if next, _ := p.passedOn(gone, c.earlier); (next.State == stateFollows) != c.follows {
 				t.Errorf("after %+v, the record is %+v", c.earlier, next)
 			}

@@ -315,7 +315,7 @@ func TestTheOldestAreForgotten(t *testing.T) {
 	for _, more := range []int{maxFormers + 2, 3} {
 		remove(more)
 		rounds := 0
-		next := func() []step { return plan((&belongings{b.View()}), nil, departed, time.Now()) }
+		next := func() []step { return plan((&belongings{view: b.View()}), nil, departed, time.Now()) }
 		for steps := next(); len(steps) > 0; steps = next() {
 			if rounds++; rounds > 2 {
 				t.Fatalf("after 2 rounds, there are %d more steps", len(steps))

@@ -29,6 +29,7 @@ const (
 type worker struct {
 	node   feature.Node
 	memory *memory
+	marks  marks
 	open   atomic.Value // the text of the problem, a string
 	sold   atomic.Value // the result of soldWhileBlocked
 	moved  atomic.Value // the result of changedClient
@@ -42,6 +43,7 @@ func (w *worker) run(ctx context.Context) error {
 	defer w.open.Store("")
 	defer w.sold.Store("")
 	defer w.moved.Store("")
+	defer func() { w.marks = marks{} }() // or a former leader would keep an old state in memory
 	w.memory.read(w.node.View())
 	return reconcile.Loop{Node: &w.node, Wake: w.memory.wake, Events: w.concerns, Reconcile: w.reconcile}.Run(ctx)
 }
@@ -60,13 +62,13 @@ func (w *worker) reconcile(ctx context.Context) (time.Duration, error) {
 	if changed {
 		return reconcile.Again, err
 	}
-	view := w.node.View()
-	all := successors(&belongings{view}, now)
+	b := w.marks.read(&w.node)
+	view, all := b.view, successors(b, now)
 	w.open.Store(problem(all, now))
-	sold, moved := soldWhileBlocked(view), changedClient(view)
+	sold, moved := soldWhileBlocked(view, b.notable()), changedClient(view, b.notable())
 	w.moved.Store(moved)
 	w.sold.Store(sold)
-	due, undecided := nextDeadline(view, all, now)
+	due, undecided := nextDeadline(b, all, now)
 	w.undecided.Store(undecided)
 	switch {
 	case !undecided && sold == "" && moved == "":
@@ -80,7 +82,7 @@ func (w *worker) reconcile(ctx context.Context) (time.Duration, error) {
 }
 
 // nextDeadline returns when time alone can next change a question, zero if it can't, and whether any question is open.
-func nextDeadline(view *fsm.View, all []Successor, now time.Time) (due time.Time, open bool) {
+func nextDeadline(b *belongings, all []Successor, now time.Time) (due time.Time, open bool) {
 	consider := func(since time.Time, waits ...time.Duration) {
 		open = true
 		for _, wait := range waits {
@@ -89,7 +91,7 @@ func nextDeadline(view *fsm.View, all []Successor, now time.Time) (due time.Time
 			}
 		}
 	}
-	for vm := range questioned(view) {
+	for vm := range b.questioned() {
 		consider(vm.Predecessor.Since, retention.ClaimTime, answerTime)
 	}
 	for _, s := range all {
@@ -102,9 +104,9 @@ func nextDeadline(view *fsm.View, all []Successor, now time.Time) (due time.Time
 
 // round makes the changes that are due, and reports whether there were any. If so, further ones can be due.
 func (w *worker) round(ctx context.Context) (changed bool, err error) {
-	view := w.node.View()
+	b := w.marks.read(&w.node)
 	arrived, departed := w.memory.recall()
-	for _, s := range plan(&belongings{view}, arrived, departed, w.node.Now()) {
+	for _, s := range plan(b, arrived, departed, w.node.Now()) {
 		_, failed := w.node.Commit(ctx, cmp.Or(s.actor, "node:"+w.node.ID), s.ops...)
 		refused, ok := errors.AsType[*fsm.Error](failed)
 		if ok && s.instead != nil && refused.Code != fsm.CodeRevision && refused.Code != fsm.CodeConflict {
