@@ -32,7 +32,7 @@ func (l *Ledger) Take(counters map[string]map[Class]uint64, view *fsm.View, now 
 		if len(more) > 0 {
 			l.Open.BookedUntil[r.Row.VM] = now.UTC()
 		}
-		next := state.RowOf(view, r.Row.VM, now)
+		next := l.rows.RowOf(view, r.Row.VM, now)
 		if len(more) > 0 && r.missedSale(next, now) {
 			l.waive(r.Row, bill.Traffic{In: more[GotTCP] + more[GotOther] + more[Unrequested], Out: more[Sent] + more[Replies]})
 			l.MarkGap(r.Row, r.At, now, "it changed hands while the agent did not run, so its traffic in that time is waived")

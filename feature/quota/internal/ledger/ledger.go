@@ -82,6 +82,7 @@ type Ledger struct {
 	Open           Page
 	rowAt, ratesAt map[state.RowKey]int // places in the open page
 	Attacks        *AttackLog           // nil: none are known
+	rows           state.RowFinder
 }
 
 const pageSuffix = ".json"

@@ -27,6 +27,43 @@ func (k RowKey) Start() time.Time { return time.UnixMilli(k.From) }
 
 // RowOf returns the key of the ledger row in which a VM's current traffic is recorded.
 func RowOf(view *fsm.View, id string, now time.Time) RowKey {
+	return new(RowFinder).RowOf(view, id, now)
+}
+
+// RowFinder is for a caller that needs the rows of the same VMs again and again. It decodes their quotas and journals only after one of
+// these has changed. The zero value is ready to use. It is not safe for concurrent use.
+type RowFinder struct {
+	changes [2]*fsm.ObjectChange // of quotas and journals
+	of      map[string]rowTerms  // by the id of the quota
+}
+
+// rowTerms say when a quota begins new rows.
+type rowTerms struct {
+	quota   *Quota // nil if it is not set
+	journal *Journal
+}
+
+// maxRowTerms makes a RowFinder forget the VMs that have left, even if no quota ever changes.
+const maxRowTerms = 40_000
+
+func (f *RowFinder) terms(view *fsm.View, id string) rowTerms {
+	changes := [2]*fsm.ObjectChange{view.LastObjectChange(KindQuota.Name()), view.LastObjectChange(KindJournal.Name())}
+	if f.of == nil || changes != f.changes || len(f.of) > maxRowTerms {
+		f.changes, f.of = changes, map[string]rowTerms{}
+	}
+	t, known := f.of[id]
+	if !known {
+		if q, isSet := Load(view, id); isSet {
+			t.quota = q
+		}
+		t.journal = ReadJournal(view, id)
+		f.of[id] = t
+	}
+	return t
+}
+
+// RowOf is like the function of that name.
+func (f *RowFinder) RowOf(view *fsm.View, id string, now time.Time) RowKey {
 	key, from := RowKey{VM: id}, now.UTC().Truncate(24*time.Hour)
 	if vm, known := view.VM(id); known {
 		key.Owner = vm.ConfirmedOwner() // nobody pays for a VM that may be another customer's
@@ -40,12 +77,13 @@ func RowOf(view *fsm.View, id string, now time.Time) RowKey {
 			}
 		}
 	}
-	for _, q := range QuotasOf(view, id, key.Owner) {
-		year, month, day := now.In(q.Location()).Date()
-		from = bill.Later(from, bill.Later(midnight(year, month, day, q.Location()), q.PeriodAt(now).Start))
-	}
 	for _, quotaID := range []string{objects.OfVM + id, AccountID(key.Owner)} {
-		from = bill.Later(from, ReadJournal(view, quotaID).lastEnd(now))
+		t := f.terms(view, quotaID)
+		if q := t.quota; q != nil {
+			year, month, day := now.In(q.Location()).Date()
+			from = bill.Later(from, bill.Later(midnight(year, month, day, q.Location()), q.PeriodAt(now).Start))
+		}
+		from = bill.Later(from, t.journal.lastEnd(now))
 	}
 	key.From = from.UnixMilli()
 	return key

@@ -4,7 +4,7 @@ package state
 import (
 	"cmp"
 	"crypto/sha256"
-	"fmt"
+	"encoding/hex"
 	"slices"
 	"strings"
 	"sync"
@@ -98,7 +98,7 @@ type SumKey struct {
 // AccountID returns the id of an account's quota. Names of accounts can have characters that ids can't.
 func AccountID(account string) string {
 	hash := sha256.Sum256([]byte(account))
-	return fmt.Sprintf("account:%x", hash[:12])
+	return OfAccount + hex.EncodeToString(hash[:12])
 }
 
 // Load returns the quota with an id.
