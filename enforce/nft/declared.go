@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/palisade/palisade/enforce/nft/internal/featurelayout"
@@ -26,6 +26,19 @@ type Table struct {
 	// These two are like verifiedAt and rest, for the elements of gradual sets.
 	gradualVerifiedAt moment
 	gradualRest       time.Time
+
+	inspection    *inspection   // the one that Check has started, until it has taken the result
+	writes        atomic.Uint64 // grows before and after each transaction
+	gradualWrites uint64        // the number of transactions that have changed gradual sets
+}
+
+// smallTable is the number of rules and elements that can be read in a few hundredths of a second.
+const smallTable = 3000
+
+// isLarge reports whether tables take long to read, even without their gradual sets.
+func isLarge(d *featurelayout.Declaration) bool {
+	_, elements := d.Count()
+	return elements+d.Rules() > smallTable
 }
 
 // Limits for gradual sets: an urgent change by anybody else waits for one transaction, and one of the same tables for one call of Apply.
@@ -78,6 +91,7 @@ func (t *Table) bring(ctx context.Context, want *featurelayout.Declaration) (cur
 	have := t.current
 	known := have != nil && !replaced
 	if !known {
+		t.stopInspection() // or it could report what is repaired now
 		found, problem, err := t.compare(ctx, want, true)
 		if err != nil {
 			return nil, false, err
@@ -88,15 +102,27 @@ func (t *Table) bring(ctx context.Context, want *featurelayout.Declaration) (cur
 		have = found
 	}
 	next, done := want.Step(have, replaced, gradualElements)
-	wrote, err := t.write(ctx, have, next, replaced)
+	if len(next.Unfinished(have)) > 0 {
+		t.gradualWrites++
+	}
+	from, to, err := featurelayout.Narrow(have, next, replaced)
 	if err != nil {
 		return nil, false, err
 	}
-	onlyElements := known && len(have.Tables) == len(next.Tables) && len(next.Tables.Problems(have.Tables)) == 0
+	wrote, err := t.write(ctx, from, to, replaced)
+	if err != nil {
+		return nil, false, err
+	}
+	onlyElements := known && len(from.Tables) == len(to.Tables) && len(to.Tables.Problems(from.Tables)) == 0
 	if !wrote || onlyElements { // the kernel was asked for the changed elements
 		return next, done, nil
 	}
-	_, problem, err := t.compare(ctx, next, false)
+	var problem string
+	if known && (isLarge(next) || featurelayout.SameSets(from, to)) {
+		problem, err = t.compareChains(ctx, from.Tables, to.Tables)
+	} else {
+		_, problem, err = t.compare(ctx, next, false)
+	}
 	if err == nil && problem != "" {
 		err = fmt.Errorf("%w: %q", errNotKept, problem)
 	}
@@ -106,6 +132,25 @@ func (t *Table) bring(ctx context.Context, want *featurelayout.Declaration) (cur
 	return next, done, nil
 }
 
+// compareChains reads back the chains whose rules differ between two rulesets, and returns the first that is not as wanted.
+func (t *Table) compareChains(ctx context.Context, before, want ruleset.Ruleset) (problem string, err error) {
+	for f, in := range want {
+		for name, chain := range in.Chains {
+			if old := before.Of(f).Chains[name]; old != nil && old.SameRules(chain) {
+				continue
+			}
+			found, err := t.wire.ReadChain(ctx, f, t.opts.Table, name)
+			if err != nil {
+				return "", err
+			}
+			if !found.SameRules(chain) {
+				return fmt.Sprintf("chain %s %s has other rules", f, name), nil
+			}
+		}
+	}
+	return "", nil
+}
+
 // write commits the difference between two declarations, and asks the kernel for the elements that it has changed.
 func (t *Table) write(ctx context.Context, have, want *featurelayout.Declaration, anew bool) (wrote bool, err error) {
 	w := t.writer()
@@ -113,6 +158,8 @@ func (t *Table) write(ctx context.Context, have, want *featurelayout.Declaration
 	if err != nil || w.Len() == 0 {
 		return false, err
 	}
+	t.writes.Add(1)
+	defer t.writes.Add(1)
 	if err := t.commitSure(ctx, &w.Batch); err != nil {
 		return false, err
 	}
@@ -123,17 +170,11 @@ func (t *Table) write(ctx context.Context, have, want *featurelayout.Declaration
 // sets only with withGradual, because that can take seconds.
 func (t *Table) compare(ctx context.Context, want *featurelayout.Declaration,
 	withGradual bool) (found *featurelayout.Declaration, problem string, err error) {
-	declared := func(set string) bool {
-		return (withGradual || !want.IsGradual(set)) && slices.ContainsFunc(t.families, func(f nfnetlink.Family) bool {
-			_, has := want.Elements[ruleset.NameIn{Family: f, Name: set}]
-			return has
-		})
-	}
-	at, err := t.read(ctx, declared, func(r ruleset.Ruleset) bool {
-		found, problem = want.Find(r, withGradual)
-		return problem == ""
-	})
+	at, err := t.now(ctx)
 	if err != nil {
+		return nil, "", err
+	}
+	if found, problem, err = t.find(ctx, t.wire, want, withGradual); err != nil {
 		return nil, "", err
 	}
 	if gradual, _ := want.Count(); withGradual || gradual == 0 {
@@ -145,53 +186,21 @@ func (t *Table) compare(ctx context.Context, want *featurelayout.Declaration,
 	return found, problem, nil
 }
 
-// Check returns an error if another program changed the tables; the next Apply restores them. It reads nothing if no program has changed
-// any rules since the last check, or during the pause after a check (see restAfter).
-func (t *Table) Check(ctx context.Context) error {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if t.current == nil {
-		return nil
+// find does the reading for compare. It needs no lock.
+func (t *Table) find(ctx context.Context, wire *ruleset.Conn, want *featurelayout.Declaration,
+	withGradual bool) (found *featurelayout.Declaration, problem string, err error) {
+	if want, err = want.Whole(); err != nil {
+		return nil, "", err
 	}
-	now, err := t.now(ctx)
-	if err != nil {
-		return t.failed(err)
+	declared := func(set string) bool {
+		return (withGradual || !want.IsGradual(set)) && slices.ContainsFunc(t.families, func(f nfnetlink.Family) bool {
+			_, has := want.Elements[ruleset.NameIn{Family: f, Name: set}]
+			return has
+		})
 	}
-	withGradual := !t.gradualVerifiedAt.undisturbed(now) && !time.Now().Before(t.gradualRest)
-	if t.verifiedAt.undisturbed(now) && !withGradual || time.Now().Before(t.rest) {
-		return nil
-	}
-	found, problem, err := t.compare(ctx, t.current, withGradual)
-	if err != nil {
-		return t.failed(err)
-	}
-	_, others := found.Count()
-	t.rest = time.Now().Add(restAfter(others))
-	if withGradual {
-		gradual, _ := t.current.Count()
-		t.gradualRest = time.Now().Add(restAfter(gradual))
-	}
-	if problem == "" {
-		if problem, err = t.checkIdentity(ctx); err != nil {
-			t.verifiedAt = moment{}
-			return t.failed(err)
-		}
-	}
-	if problem != "" {
-		t.current = nil
-		return fmt.Errorf("another program changed tables %s: %s", t.opts.Table, problem)
-	}
-	return nil
-}
-
-// checkIdentity returns what is wrong with tables whose content is right: they are copies, or not attached to their devices.
-func (t *Table) checkIdentity(ctx context.Context) (problem string, err error) {
-	if replaced, err := t.replaced(ctx); err != nil || replaced {
-		return "they were replaced by a copy", err
-	}
-	if len(t.devices.list) == 0 {
-		return "", nil
-	}
-	problems, err := t.devices.hooks.check(ctx)
-	return strings.Join(problems, ", "), err
+	err = wire.Read(ctx, t.families, t.opts.Table, declared, func(r ruleset.Ruleset) bool {
+		found, problem = want.Find(r, withGradual)
+		return problem == ""
+	})
+	return found, problem, err
 }

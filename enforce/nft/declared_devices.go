@@ -37,6 +37,7 @@ func (t *Table) Unenforced() map[string]error {
 // Close closes the connections. The kernel keeps enforcing what it contains.
 func (t *Table) Close() error {
 	t.mu.Lock()
+	t.stopInspection()
 	_ = t.devices.hangUp() // nothing is pending on it
 	t.mu.Unlock()
 	return t.driver.Close()

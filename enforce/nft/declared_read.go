@@ -27,6 +27,9 @@ func (t *Table) Supports(ctx context.Context, tables ...table.Table) error {
 	if err = cmp.Or(t.invalid, err); err != nil {
 		return err
 	}
+	if want, err = want.Whole(); err != nil {
+		return err
+	}
 	err = t.try(ctx, want.Tables)
 	if isRefusal(err) && !errors.Is(err, unix.EPERM) && !errors.Is(err, unix.ENOMEM) {
 		return fmt.Errorf("%w: %w", table.ErrUnsupported, err)
@@ -80,7 +83,8 @@ func (t *Table) list(ctx context.Context, found map[string]map[string]struct{}) 
 }
 
 // Counters returns what the elements of a set have counted, summed over all families, also in tables that an earlier process has left. It
-// returns nothing for tables that another program has replaced by a copy, because a copy has the counts of the past.
+// returns nothing for tables that another program has replaced by a copy, because a copy has the counts of the past. For the name of
+// a regular chain, it returns the sum of the counters in its rules, as the element "".
 func (t *Table) Counters(ctx context.Context, set string) (map[string]enforce.Counter, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -111,6 +115,13 @@ func (t *Table) count(ctx context.Context, name string) (map[string]enforce.Coun
 	counters := make(map[string]enforce.Counter)
 	for f, in := range tables {
 		set := in.Sets[name]
+		if in.Chains[name] != nil || t.current != nil && t.current.HasRegularChain(f, name) {
+			chain, err := t.wire.ReadChain(ctx, f, t.opts.Table, name)
+			if err != nil {
+				return nil, err
+			}
+			counters[""] = counters[""].Plus(chain.Counter)
+		}
 		if set == nil {
 			continue
 		}

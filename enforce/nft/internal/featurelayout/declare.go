@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"golang.org/x/sys/unix"
 
@@ -19,15 +18,20 @@ import (
 
 // Declaration is a list of tables in the form that the driver uses.
 type Declaration struct {
+	// Tables has the sets and the base chains. It has the regular chains only in the results of Whole and Narrow.
 	Tables   ruleset.Ruleset
 	Elements map[ruleset.NameIn]table.Elements // without the sets that rules fill (table.Set.Dynamic)
 	types    map[ruleset.NameIn]syntax.Type
 	gradual  []ruleset.NameIn // in the order of their declaration; see table.Set.Gradual
+	regular  map[nfnetlink.Family]regularChains
+	rules    int // in all chains
 }
 
-// Declare translates tables into the driver's form, and returns an error if one is not valid.
+// Declare translates tables into the driver's form, and returns an error if one is not valid. The rules of regular chains are
+// translated later, and only if they are needed.
 func Declare(list []table.Table) (*Declaration, error) {
-	d := &Declaration{Tables: ruleset.Ruleset{}, Elements: map[ruleset.NameIn]table.Elements{}, types: map[ruleset.NameIn]syntax.Type{}}
+	d := &Declaration{Tables: ruleset.Ruleset{}, Elements: map[ruleset.NameIn]table.Elements{}, types: map[ruleset.NameIn]syntax.Type{},
+		regular: map[nfnetlink.Family]regularChains{}}
 	for _, t := range list {
 		f, known := map[table.Family]nfnetlink.Family{table.Bridge: ruleset.Bridge, table.ARP: ruleset.ARP, table.Inet: ruleset.Inet,
 			table.Netdev: ruleset.Netdev}[t.Family]
@@ -40,13 +44,8 @@ func Declare(list []table.Table) (*Declaration, error) {
 				return nil, fmt.Errorf("set %s %s: %w", f, s.Name, err)
 			}
 		}
-		for i, c := range t.Chains {
-			chain, err := declareChain(f, c)
-			if err != nil {
-				return nil, fmt.Errorf("chain %s %s: %w", f, c.Name, err)
-			}
-			chain.Place = i
-			d.Tables[f].Chains[c.Name] = chain
+		if err := d.addChains(f, t.Chains); err != nil {
+			return nil, err
 		}
 	}
 	return d, nil
@@ -86,42 +85,8 @@ func (d *Declaration) addSet(at ruleset.NameIn, place int, s table.Set) error {
 	return nil
 }
 
-func declareChain(f nfnetlink.Family, c table.Chain) (*ruleset.Chain, error) {
-	chain := &ruleset.Chain{}
-	if c.Hook != "" {
-		hook, known := hookNumbers(f)[c.Hook]
-		if !known {
-			return nil, fmt.Errorf("hook %q: want one of %s", c.Hook, strings.Join(slices.Sorted(maps.Keys(hookNumbers(f))), ", "))
-		}
-		chain.Type, chain.Hook, chain.Priority, chain.Policy = "filter", hook, c.Priority, ruleset.PolicyAccept
-	}
-	for _, text := range c.Rules {
-		list, err := syntax.Rule(byte(f), text)
-		if err != nil {
-			return nil, err
-		}
-		rule, err := ruleset.MarshalRule(f, list)
-		if err != nil {
-			return nil, err
-		}
-		chain.Rules = append(chain.Rules, rule)
-	}
-	return chain, nil
-}
-
-// hookNumbers returns the hooks of a family. Bridge hooks have the same numbers as inet hooks.
-func hookNumbers(f nfnetlink.Family) map[string]uint32 {
-	if f == ruleset.ARP {
-		return map[string]uint32{"input": ruleset.HookARPIn, "output": ruleset.HookARPOut}
-	}
-	return map[string]uint32{
-		"prerouting": unix.NF_INET_PRE_ROUTING, "input": unix.NF_INET_LOCAL_IN, "forward": unix.NF_INET_FORWARD, "output": unix.NF_INET_LOCAL_OUT,
-		"postrouting": unix.NF_INET_POST_ROUTING,
-	}
-}
-
-// Find returns the tables that the kernel contains (r) as a declaration, and the first difference from d. Unless withGradual is set, r
-// lacks the elements of gradual sets, and these are taken to be as declared.
+// Find returns the tables that the kernel contains (r) as a declaration, and the first difference from d, which must be a result of Whole.
+// Unless withGradual is set, r lacks the elements of gradual sets, and these are taken to be as declared.
 func (d *Declaration) Find(r ruleset.Ruleset, withGradual bool) (found *Declaration, problem string) {
 	// The driver manages the base chains of devices separately.
 	maps.DeleteFunc(r.Of(ruleset.Netdev).Chains, func(name string, _ *ruleset.Chain) bool { return ruleset.DeviceChainName.MatchString(name) })
@@ -160,6 +125,9 @@ func (d *Declaration) Find(r ruleset.Ruleset, withGradual bool) (found *Declarat
 	slices.Sort(problems)
 	return found, problems[0]
 }
+
+// Rules returns the number of rules in all tables.
+func (d *Declaration) Rules() int { return d.rules }
 
 // Count returns the number of elements in all tables: in the gradual sets, and in all others.
 func (d *Declaration) Count() (gradual, others int) {

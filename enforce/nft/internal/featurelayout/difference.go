@@ -3,6 +3,7 @@ package featurelayout
 import (
 	"cmp"
 	"fmt"
+	"maps"
 
 	"golang.org/x/sys/unix"
 
@@ -14,7 +15,7 @@ import (
 )
 
 // WriteDifference adds the difference between two declarations to a transaction, and returns the queries that verify its elements. With
-// anew, it deletes the tables first.
+// anew, it deletes the tables first. Both must be results of Narrow.
 func WriteDifference(b *ruleset.Writer, have, want *Declaration, anew bool) (queries []nfnetlink.Query, err error) {
 	if startsEmpty(have, want, anew) {
 		for f, t := range have.Tables {
@@ -44,6 +45,11 @@ func WriteDifference(b *ruleset.Writer, have, want *Declaration, anew bool) (que
 	}
 	b.Replace(now, want.Tables)
 	return queries, nil
+}
+
+// SameSets reports whether two declarations have the same tables with the same sets, whatever their elements are.
+func SameSets(a, b *Declaration) bool {
+	return maps.EqualFunc(a.Tables, b.Tables, func(x, y *ruleset.Table) bool { return maps.EqualFunc(x.Sets, y.Sets, (*ruleset.Set).Same) })
 }
 
 func startsEmpty(have, want *Declaration, anew bool) bool {

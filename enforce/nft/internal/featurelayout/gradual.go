@@ -1,10 +1,12 @@
 package featurelayout
 
 import (
+	"fmt"
 	"maps"
 	"slices"
 
 	"github.com/palisade/palisade/enforce"
+	"github.com/palisade/palisade/enforce/nft/internal/nfnetlink"
 	"github.com/palisade/palisade/enforce/nft/internal/ruleset"
 )
 
@@ -22,7 +24,8 @@ func (d *Declaration) Step(have *Declaration, anew bool, limit int) (next *Decla
 	if startsEmpty(have, d, anew) {
 		have = &Declaration{}
 	}
-	next = &Declaration{Tables: d.Tables, Elements: maps.Clone(d.Elements), types: d.types, gradual: d.gradual}
+	next = new(*d)
+	next.Elements = maps.Clone(d.Elements)
 	for _, at := range d.gradual {
 		next.Elements[at] = have.Elements[at]
 	}
@@ -33,6 +36,26 @@ func (d *Declaration) Step(have *Declaration, anew bool, limit int) (next *Decla
 		}
 	}
 	return next, limit > 0
+}
+
+// GradualProblem compares the gradual sets with the elements that dump passes on, and returns the first difference, "" if there is none.
+func (d *Declaration) GradualProblem(dump func(set ruleset.NameIn, each func(nfnetlink.Element)) error) (problem string, err error) {
+	for _, at := range d.gradual {
+		wanted, keyLen := d.Elements[at], d.Tables[at.Family].Sets[at.Name].KeyLen
+		found, other := make(map[nfnetlink.Key]struct{}, wanted.Len()), false
+		err := dump(at, func(e nfnetlink.Element) {
+			text, _ := d.types[at].Element(e.Key[:keyLen]) // after an error it is "", which no set has
+			_, declared := wanted.Lookup(text)
+			found[e.Key], other = struct{}{}, other || !declared
+		})
+		if err != nil {
+			return "", err
+		}
+		if other || len(found) != wanted.Len() {
+			return fmt.Sprintf("set %s %s has other elements", at.Family, at.Name), nil
+		}
+	}
+	return "", nil
 }
 
 // Unfinished returns the names of the gradual sets whose elements differ from those of a Step.

@@ -145,6 +145,11 @@ func (w *Conn) ReadChain(ctx context.Context, f nfnetlink.Family, table, chain s
 }
 
 func (w *Conn) dumpRules(ctx context.Context, f nfnetlink.Family, table string, request []byte, t *Table) error {
+	type parsed struct {
+		rule    []byte
+		counter enforce.Counter
+	}
+	known := map[string]parsed{} // many chains have the same rules
 	return w.Dump(ctx, unix.NFT_MSG_GETRULE, f, request, func(b []byte) {
 		var of, name string
 		var rule []byte
@@ -156,7 +161,12 @@ func (w *Conn) dumpRules(ctx context.Context, f nfnetlink.Family, table string, 
 			case unix.NFTA_RULE_CHAIN:
 				name = nfnetlink.AttrText(v)
 			case unix.NFTA_RULE_EXPRESSIONS:
-				rule, counter = parseRule(f, v)
+				p, found := known[string(v)]
+				if !found {
+					p.rule, p.counter = parseRule(f, v)
+					known[string(v)] = p
+				}
+				rule, counter = p.rule, p.counter
 			}
 		}
 		if c := t.Chains[name]; of == table && c != nil {
