@@ -36,12 +36,17 @@ const (
 // OnDevices translates a table for bridges to the family netdev. It returns none if no NIC is on macvtap or Open vSwitch.
 //
 // A port of Open vSwitch is like one of a bridge: what the VM sends comes in there. On a macvtap it goes out, so macvtaps get a mirror
-// image of each chain.
+// image of each chain. Chains that name no interface can be added to the result, and be called from the others.
 func OnDevices(t table.Table, matches []NICMatch) []table.Table {
 	if !slices.ContainsFunc(matches, func(c NICMatch) bool { return c.Family() == table.Netdev }) {
 		return nil
 	}
 	out := table.Table{Family: table.Netdev, Sets: t.Sets, Devices: map[string]table.Device{}}
+	names := make(map[string]bool, len(t.Chains))
+	for _, c := range t.Chains {
+		names[c.Name] = true
+	}
+	mirror := func(c table.Chain) table.Chain { return mirrored(c, names) }
 	from, to := table.Chain{Name: fromVM}, table.Chain{Name: toVM}
 	for _, c := range t.Chains {
 		// A device's NIC is never recognized by its MAC address, and nft could not load such a rule here as it prints it.
@@ -76,16 +81,20 @@ func OnDevices(t table.Table, matches []NICMatch) []table.Table {
 }
 
 var (
-	callOfChain = regexp.MustCompile(`\b(jump|goto) \w+$`)
+	callOfChain = regexp.MustCompile(`\b(jump|goto) (\w+)$`)
 	//nolint:gochecknoglobals // nothing changes it
 	otherSide = strings.NewReplacer("iifname ", "oifname ", "oifname ", "iifname ", "iifkind ", "oifkind ", "oifkind ", "iifkind ")
 )
 
-// mirror returns a chain in which the incoming and the outgoing interface have changed places.
-func mirror(c table.Chain) table.Chain {
+// mirrored returns a chain in which the incoming and the outgoing interface have changed places. It calls the images of other chains,
+// if they have any.
+func mirrored(c table.Chain, hasImage map[string]bool) table.Chain {
 	image := table.Chain{Name: c.Name + macvtapSuffix}
 	for _, rule := range c.Rules {
-		image.Rules = append(image.Rules, callOfChain.ReplaceAllString(otherSide.Replace(rule), "${0}"+macvtapSuffix))
+		if call := callOfChain.FindStringSubmatch(rule); call != nil && hasImage[call[2]] {
+			rule += macvtapSuffix
+		}
+		image.Rules = append(image.Rules, otherSide.Replace(rule))
 	}
 	return image
 }

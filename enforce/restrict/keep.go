@@ -3,6 +3,7 @@ package restrict
 import (
 	"fmt"
 	"maps"
+	"reflect"
 	"slices"
 	"time"
 
@@ -10,38 +11,54 @@ import (
 	"github.com/palisade/palisade/internal/util/text"
 )
 
+// identity tells measures apart, also across a restore, after which blocks may have other ids.
+type identity struct{ vm, account, what, effect string }
+
+func (m *Measure[T]) identity() identity { return identity{m.VM, m.Account, m.What, m.Effect} }
+
 // merge returns the wanted measures, followed by those of the record that must stay although the state lacks them.
 func (r *Enforcer[T]) merge(wanted []Measure[T], c *Change, now time.Time) (all, kept []Measure[T]) {
-	type identity struct{ vm, what, effect string }
-	before, replaced := map[identity]Measure[T]{}, map[identity]bool{}
-	for _, m := range r.record.Measures {
-		before[identity{m.VM, m.What, m.Effect}] = m
+	saved, mayBeLost := r.record.Measures, lossTest(c.View)
+	before, replaced := make(map[identity]int, len(saved)), make([]bool, len(saved))
+	for i := range saved {
+		before[saved[i].identity()] = i
 	}
 	for i := range wanted {
-		m := &wanted[i]
-		replaced[identity{m.VM, m.What, m.Effect}] = true
-		old, known := before[identity{m.VM, m.What, m.Effect}]
-		m.Index, m.Since = old.Index, old.Since
-		if _, _, lost := KeepUnknown(c.View, old.Index); lost || !known {
+		m, old := &wanted[i], &Measure[T]{}
+		at, known := before[m.identity()]
+		if known {
+			old, replaced[at] = &saved[at], true
+		}
+		m.Index, m.Since, m.text = old.Index, old.Since, nil
+		if !known || mayBeLost(old.Index) {
 			m.Index = c.View.Index()
 		}
 		if !known && r.origin != foreign {
 			m.Since = now
 		}
+		if known && m.savedLike(old) {
+			m.text = old.text
+		}
 	}
-	for _, m := range r.record.Measures {
-		sameBlock := func(w Measure[T]) bool { return m.Block != "" && w.Block == m.Block && w.VM == m.VM }
-		if replaced[identity{m.VM, m.What, m.Effect}] || !r.mustStay(&m, c, now) || slices.ContainsFunc(wanted, sameBlock) {
+	for i, m := range saved {
+		sameBlock := func(w Measure[T]) bool {
+			return m.Block != "" && w.Block == m.Block && w.VM == m.VM && w.Account == m.Account
+		}
+		if replaced[i] || replaced[before[m.identity()]] || !r.mustStay(&saved[i], c, now) || slices.ContainsFunc(wanted, sameBlock) {
 			continue
 		}
-		if m.VM == "" && m.What != "" { // a kept measure must spare VMs that are protected now
-			m.Exempt = slices.AppendSeq(slices.Clone(m.Exempt), maps.Keys(c.View.ProtectedVMs()))
-			slices.Sort(m.Exempt)
-			m.Exempt = slices.Compact(m.Exempt)
+		if m.ForAllVMs() && m.What != "" { // a kept measure must spare VMs that are protected now
+			m.Exempt, m.text = sortedOnce(slices.AppendSeq(slices.Clone(m.Exempt), maps.Keys(c.View.ProtectedVMs()))), nil
 		}
 		kept = append(kept, m)
 	}
 	return append(wanted, kept...), kept
+}
+
+// savedLike reports whether a measure has the same JSON as another of its identity.
+func (m *Measure[T]) savedLike(o *Measure[T]) bool {
+	return m.Block == o.Block && m.Index == o.Index && slices.Equal(m.Exempt, o.Exempt) && slices.Equal(m.Ahead, o.Ahead) &&
+		reflect.DeepEqual(&m.Terms, &o.Terms)
 }
 
 // mustStay reports whether a measure that the state lacks stays in force.
@@ -77,6 +94,17 @@ func KeepUnknown(view *fsm.View, index uint64) (from, until string, keep bool) {
 	return "", "", false
 }
 
+// lossTest returns the last result of KeepUnknown as a function of the index, for callers with many.
+func lossTest(view *fsm.View) func(index uint64) bool {
+	if _, unsettled := Unsettled(view, 1); !unsettled {
+		return func(index uint64) bool { return view.Index() < index }
+	}
+	return func(index uint64) bool {
+		_, _, lost := KeepUnknown(view, index)
+		return lost
+	}
+}
+
 // describeKept names the measures that a restore has taken from the state, "" if there are none.
 func describeKept[T any](kept []Measure[T], p *Plan[T]) string {
 	var names []string
@@ -86,9 +114,11 @@ func describeKept[T any](kept []Measure[T], p *Plan[T]) string {
 		switch {
 		case !lost || m.What == "":
 			continue
+		case m.Account != "":
+			names = append(names, m.What+" for account "+m.Account)
 		case m.VM == "":
 			names = append(names, m.What+" for all VMs")
-		case p.Guests[m.VM].Here:
+		case p.Guests[m.VM].Here || p.Members != nil:
 			names = append(names, m.What+" for VM "+m.VM)
 		default:
 			names = append(names, m.What+" for VM "+m.VM+" (only while it runs on this node)")

@@ -24,6 +24,8 @@ type Guest struct {
 	Matches []NICMatch   `json:"cards,omitempty"`
 	AtBoot  []NICMatch   `json:"at_boot,omitempty"` // the same matches without names of interfaces, except fixed taps
 	Unseen  string       `json:"unseen,omitempty"`  // why rules miss some of its packets
+	// Addresses are those for Plan.Routes; only with Definition.BeforeNAT.
+	Addresses []GuestAddress `json:"addresses,omitempty"`
 }
 
 // NICMatch says how rules recognize the packets of a VM's NIC.
@@ -129,6 +131,9 @@ func (h *host) guest(vm *fsm.VM) (g Guest) {
 		g.NICs = vm.NICs
 	}
 	g.Devices = h.Local.Devices.Get(vm.ID)
+	if h.withAddresses {
+		g.Addresses = addressesOf(h.View, vm, g.NICs)
+	}
 	runs := vm.Node == h.Local.Node && vm.State == fsm.VMRunning
 	for _, n := range g.NICs {
 		if g.Here && !n.Hinted() {

@@ -10,17 +10,20 @@ import (
 func (r *Enforcer[T]) plan(c *Change) (*outcome[T], error) {
 	next := &outcome[T]{plan: Plan[T]{Now: r.o.Now()}}
 	p, changed := &next.plan, r.record
-	s := &State{View: c.View, Local: &c.Local}
+	s := &State{View: c.View, Local: &c.Local, withAddresses: r.def.BeforeNAT}
 	touched := r.roster.update(c.View, s.Local, r.extraVMs(s))
 	r.roster.touched.All = !r.current(c) // the saved measures say nothing about the touched VMs
 	if r.current(c) {
 		p.View, s.VMs = c.View, vmsOf(c.View, r.toDecide(touched))
 		changed.Measures, next.kept = r.merge(r.decide(s), c, p.Now)
+		if r.def.ByReference {
+			next.kept = append(next.kept, r.updateMembers(&changed, c)...)
+		}
 		if r.def.Share != nil {
 			changed.Shared = r.def.Share(s, changed.Measures, changed.Shared)
 		}
 	}
-	p.Measures, p.Shared = changed.Measures, changed.Shared
+	p.Measures, p.Shared, p.Members = changed.Measures, changed.Shared, changed.Members
 	p.Links = r.followLinks(p)
 	if !c.Local.Reported {
 		r.planSaved(p, c)
@@ -38,7 +41,7 @@ func (r *Enforcer[T]) plan(c *Change) (*outcome[T], error) {
 		keepMatchesAtBoot(p.Guests, r.record.Guests)
 	}
 	if !sameGuests {
-		changed.tail = nil
+		changed.guestsText = nil
 	}
 	changed.Guests, changed.Interfaces = p.Guests, nil
 	for _, l := range p.Links {
@@ -70,8 +73,8 @@ func (r *Enforcer[T]) decide(s *State) []Measure[T] {
 		s.Elsewhere = r.ahead.find(s, r.roster.has)
 	}
 	measures := r.def.Decide(s)
-	for i, m := range measures {
-		measures[i].Ahead = r.ahead.matches[m.VM]
+	for i := range measures {
+		measures[i].Ahead = r.ahead.matches[measures[i].VM]
 	}
 	return measures
 }
@@ -82,6 +85,9 @@ func (r *Enforcer[T]) extraVMs(s *State) []string {
 		r.away = r.def.Away(s)
 	}
 	ids := slices.Clone(r.away)
+	if _, unsettled := Unsettled(s.View, 1); !unsettled || r.def.ByReference {
+		return sortedOnce(ids)
+	}
 	for _, m := range r.record.Measures {
 		if _, lost := Unsettled(s.View, m.Index); lost && m.VM != "" { // the new state may have it, although the VM has left
 			ids = append(ids, m.VM)
@@ -148,7 +154,7 @@ func keepMatchesAtBoot(guests, saved map[string]Guest) {
 	}
 	for id, old := range saved {
 		if !guests[id].Here {
-			guests[id] = Guest{NICs: old.NICs, AtBoot: old.AtBoot, Devices: guests[id].Devices}
+			guests[id] = Guest{NICs: old.NICs, AtBoot: old.AtBoot, Addresses: old.Addresses, Devices: guests[id].Devices}
 		}
 	}
 }

@@ -62,11 +62,12 @@ func (o *outcome[T]) conclude(rules Rules, unhooked map[string]error, noDevices 
 		}
 	}
 	maps.Copy(o.open, rules.Open)
-	for _, m := range p.Measures {
+	for i := range p.Measures {
+		m := &p.Measures[i]
 		if m.What == "" || len(unseen) == 0 {
 			continue
 		}
-		for _, id := range p.VMsOf(&m) {
+		for _, id := range p.VMsOf(m) {
 			if why := unseen[id]; why != "" {
 				o.open[m.Block] = fmt.Sprintf("VM %s: %s", id, why)
 				o.unseen = append(o.unseen, o.open[m.Block])
@@ -116,9 +117,9 @@ func (r *Enforcer[T]) Counters(ctx context.Context, set string) (map[string]enfo
 	return r.o.Kernel.Counters(ctx, set)
 }
 
-// Dropped returns what Drop has counted under a name.
+// Dropped returns what Drop or a DropChain has counted under a name.
 func (r *Enforcer[T]) Dropped(ctx context.Context, name string) (sum enforce.Counter, err error) {
-	counters, err := r.Counters(ctx, DropCounters(name).Name)
+	counters, err := r.Counters(ctx, DropChain(name))
 	for _, c := range counters {
 		sum = sum.Plus(c)
 	}

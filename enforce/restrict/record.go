@@ -6,7 +6,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"hash/crc32"
+	"maps"
 	"slices"
 	"sync/atomic"
 	"time"
@@ -19,15 +19,19 @@ import (
 
 // record is what a node saves of a restriction. It is enough to write the tables without the replicated state.
 type record[T any] struct {
-	Index      uint64           `json:"index"` // log index of the last change; must be the first field
-	Measures   []Measure[T]     `json:"measures,omitempty"`
+	Index    uint64       `json:"index"` // log index of the last change
+	Measures []Measure[T] `json:"measures,omitempty"`
+	// OfAccounts has the measures with an Account while the record is read. They are saved apart, because 0.11 would apply them to all VMs.
+	OfAccounts []Measure[T]     `json:"of_accounts,omitempty"`
+	Members    []*Member        `json:"members,omitempty"`
 	Shared     Shared           `json:"shared,omitempty"`
 	Guests     map[string]Guest `json:"guests,omitempty"`
 	Interfaces []int            `json:"interfaces,omitempty"` // sorted indexes of all that the node had
 
 	text []byte // as it is saved
 	sum  uint32 // of text
-	tail []byte // the end of text, from Guests on; nil if it has to be encoded
+	// Parts of text, which seldom change with the measures; nil if they have to be encoded.
+	sharedText, guestsText []byte
 }
 
 // origin says where the kernel's tables come from.
@@ -68,7 +72,11 @@ func (r *Enforcer[T]) read(dir string) (saved record[T], err error) {
 	if err != nil {
 		return record[T]{}, err
 	}
-	saved.text, saved.sum = text, crc32.ChecksumIEEE(text)
+	saved.setText(text)
+	saved.Measures, saved.OfAccounts = append(saved.Measures, saved.OfAccounts...), nil
+	if r.def.ByReference && saved.Members == nil {
+		saved.membersFromMeasures()
+	}
 	return saved, damaged
 }
 
@@ -76,7 +84,8 @@ func (r *Enforcer[T]) read(dir string) (saved record[T], err error) {
 func (r *Enforcer[T]) Boot(ctx context.Context, k Kernel, dir string) (measures int, err error) {
 	saved, unreadable := r.read(dir)
 	guests := savedGuests(saved.Guests, &Change{}, true)
-	p := &Plan[T]{Measures: saved.Measures, Shared: saved.Shared, Guests: guests, Booting: true, Index: saved.Index, Now: time.Now()}
+	p := &Plan[T]{Measures: saved.Measures, Shared: saved.Shared, Members: saved.Members, Guests: guests, Booting: true, Index: saved.Index,
+		Now: time.Now()}
 	if err := r.applyAll(ctx, k, p, marker(saved.sum, booted)); err != nil {
 		return 0, errors.Join(unreadable, err)
 	}
@@ -112,43 +121,23 @@ func (r *Enforcer[T]) adopt(ctx context.Context) error {
 
 // replaceRecord makes next the record, and has it saved if it differs. view is the state that it follows from, or nil.
 func (r *Enforcer[T]) replaceRecord(next record[T], view *fsm.View) error {
-	head, err := next.encode()
+	if !maps.EqualFunc(next.Shared, r.record.Shared, bytes.Equal) {
+		next.sharedText = nil
+	}
+	parts, err := next.encode()
 	if err != nil {
 		return err
 	}
-	if rest, sameHead := bytes.CutPrefix(r.record.text, head); !sameHead || !bytes.Equal(rest, next.tail) {
+	if !r.record.consistsOf(parts) {
 		if view != nil {
 			next.Index = view.Index()
 		}
-		_, others, hasOthers := bytes.Cut(head, []byte(",")) // only the first field has changed
-		first := fmt.Appendf(nil, `{"index":%d`, next.Index)
-		if hasOthers {
-			first = append(first, ',')
-		}
-		text := slices.Concat(first, others, next.tail)
-		next.tail = text[len(text)-len(next.tail):] // so that it is in memory once
-		next.text, next.sum = text, crc32.ChecksumIEEE(text)
-		r.saver.unsaved.Store(&text)
+		next.join(parts)
+		r.saver.unsaved.Store(new(next.text))
 		loop.Wake(r.saver.wake)
 	}
 	r.record = next
 	return nil
-}
-
-// encode returns the JSON of the record up to its guests, and sets tail unless that is set. The guests are most of a record, and seldom
-// change with the measures.
-func (r *record[T]) encode() (head []byte, err error) {
-	if r.tail == nil {
-		text, err := json.Marshal(record[T]{Guests: r.Guests, Interfaces: r.Interfaces})
-		if err != nil {
-			return nil, err
-		}
-		r.tail = bytes.TrimPrefix(text, []byte(`{"index":0`))
-	}
-	front := *r
-	front.Guests, front.Interfaces = nil, nil
-	head, err = json.Marshal(front)
-	return bytes.TrimSuffix(head, []byte("}")), err
 }
 
 // saver passes records to Save, so that no change of the kernel waits for the disk.

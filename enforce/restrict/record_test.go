@@ -16,12 +16,15 @@ func TestARecordThatIsEncodedInPartsEqualsItsJSON(t *testing.T) {
 		same   bool
 	}{
 		{change: func(*record[int]) {}},
-		{change: func(n *record[int]) { n.Measures, n.Guests, n.tail = []Measure[int]{{VM: "a"}}, guests, nil }},
+		{change: func(n *record[int]) { n.Measures, n.Guests, n.guestsText = []Measure[int]{{VM: "a"}}, guests, nil }},
 		{change: func(*record[int]) {}, same: true},
-		{change: func(n *record[int]) { n.tail = nil }, same: true},
+		{change: func(n *record[int]) { n.guestsText = nil }, same: true},
 		{change: func(n *record[int]) { n.Measures = []Measure[int]{{VM: "a", Terms: 1}} }},
-		{change: func(n *record[int]) { n.Measures, n.Interfaces, n.tail = nil, []int{1}, nil }},
-		{change: func(n *record[int]) { n.Guests, n.Interfaces, n.tail = nil, nil, nil }},
+		{change: func(n *record[int]) { n.Members, n.Shared = []*Member{{VM: "a"}, {VM: "b"}}, Shared{"list": {1}} }},
+		{change: func(n *record[int]) { n.Shared = Shared{"list": {1}} }, same: true},
+		{change: func(n *record[int]) { n.Shared = Shared{"list": {2}} }},
+		{change: func(n *record[int]) { n.Measures, n.Interfaces, n.guestsText = nil, []int{1}, nil }},
+		{change: func(n *record[int]) { n.Guests, n.Interfaces, n.guestsText = nil, nil, nil }},
 	} {
 		state.Apply(fsm.DeclareVM{ID: "a"})
 		next := r.record

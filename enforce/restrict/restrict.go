@@ -43,6 +43,11 @@ type Definition[T any] struct {
 	// Precedes makes every node enforce the blocks that Enforces accepts, so that they are in force before a VM arrives unannounced. See
 	// State.Elsewhere and Measure.Ahead.
 	Precedes bool
+	// ByReference is Precedes for many blocks and large accounts. Decide returns one measure for each block, whichever VMs it names and
+	// wherever these are, and Plan.Members says how to recognize them.
+	ByReference bool
+	// BeforeNAT makes Plan.Routes work.
+	BeforeNAT bool
 	// Share returns the data to which measures refer by name, such as the content of a list. It gets all measures, also those that are kept
 	// although the state lacks them, and its previous result. It is also called after a list or a node has changed.
 	Share func(s *State, measures []Measure[T], before Shared) Shared
@@ -73,16 +78,24 @@ type State struct {
 	VMs []*fsm.VM
 	// Elsewhere has the other VMs that the restriction's blocks name, also gone ones. It is set only with Definition.Precedes.
 	Elsewhere []*fsm.VM
+
+	withAddresses bool // for Guest.Addresses
 }
 
 // InForce returns the blocks on a target that are in force on this node.
 func (s *State) InForce(t fsm.Target) (blocks []*fsm.Block) {
 	for b := range s.View.OpenOn(t) {
-		if _, started := s.Local.Started[b.ID]; started || b.State == fsm.BlockActive {
+		if s.IsInForce(b) {
 			blocks = append(blocks, b)
 		}
 	}
 	return blocks
+}
+
+// IsInForce reports whether an open block is active, or this node has started it.
+func (s *State) IsInForce(b *fsm.Block) bool {
+	_, started := s.Local.Started[b.ID]
+	return started || b.State == fsm.BlockActive
 }
 
 // BlocksOf returns the blocks on a VM and on its account that are in force on this node.
@@ -91,11 +104,13 @@ func (s *State) BlocksOf(vm *fsm.VM) []*fsm.Block {
 	return slices.DeleteFunc(blocks, func(b *fsm.Block) bool { return b.Excepts(fsm.Target{VM: vm.ID}) })
 }
 
-// Measure is something that is done to the packets of one VM, or of all. It names no interface of a VM, so it still holds after a boot.
+// Measure is something that is done to the packets of one VM, of an account's, or of all. It names no interface of a VM, so it still holds
+// after a boot.
 type Measure[T any] struct {
-	VM     string   `json:"vm,omitempty"`     // "" for all VMs
-	Exempt []string `json:"exempt,omitempty"` // sorted ids of the VMs that a measure for all leaves out
-	Block  string   `json:"block,omitempty"`  // id of the block that it enforces, if any
+	VM      string   `json:"vm,omitempty"`
+	Account string   `json:"account,omitempty"` // in the place of VM; only with Definition.ByReference
+	Exempt  []string `json:"exempt,omitempty"`  // sorted ids of the VMs that a measure for all leaves out
+	Block   string   `json:"block,omitempty"`   // id of the block that it enforces, if any
 	// What describes it for people: "a gate". It is empty for a measure that drops nothing, such as counting, which a restore does not keep.
 	What string `json:"what,omitempty"`
 	// Effect tells measures with the same What apart. After a restore, one with the same VM, What and Effect takes the place of a kept one.
@@ -107,7 +122,12 @@ type Measure[T any] struct {
 	Ahead []NICMatch `json:"ahead,omitempty"` // the NICs of its VM, if that is one of State.Elsewhere
 	Index uint64     `json:"index"`           // a log index at which the state wanted it
 	Since time.Time  `json:"-"`               // when it began; zero if an earlier process may have enforced it
+
+	text []byte // its JSON; nil if it has to be encoded
 }
+
+// ForAllVMs reports whether the measure names neither a VM nor an account.
+func (m *Measure[T]) ForAllVMs() bool { return m.VM == "" && m.Account == "" }
 
 // OfBlock returns the measure by which a block is enforced for a VM, or for all if vm is "".
 func OfBlock[T any](b *fsm.Block, vm, what string, terms T) Measure[T] {
@@ -118,6 +138,7 @@ func OfBlock[T any](b *fsm.Block, vm, what string, terms T) Measure[T] {
 type Plan[T any] struct {
 	Measures []Measure[T]
 	Shared   Shared
+	Members  []*Member        // sorted by id; only with Definition.ByReference
 	Guests   map[string]Guest // by id; empty without measures
 	// Booting says that no interface of a VM is known, so that their NICs are recognized by addresses.
 	Booting bool
@@ -136,7 +157,7 @@ type Link struct {
 	Since time.Time // when it appeared; zero if it is older than all measures, or than this process
 }
 
-// VMsOf returns the ids of the VMs to which a measure applies, in order.
+// VMsOf returns the ids of the VMs to which a measure applies, in order. Of an account's and of all VMs, it returns only the guests.
 func (p *Plan[T]) VMsOf(m *Measure[T]) []string {
 	if m.VM != "" {
 		return []string{m.VM}
@@ -144,6 +165,9 @@ func (p *Plan[T]) VMsOf(m *Measure[T]) []string {
 	rest := p.ids
 	if rest == nil {
 		rest = slices.Sorted(maps.Keys(p.Guests))
+	}
+	if m.Account != "" {
+		return slices.DeleteFunc(slices.Clone(rest), func(id string) bool { return !slices.Contains(p.AccountsOf(id), m.Account) })
 	}
 	ids := make([]string, 0, len(rest))
 	for _, exempt := range m.Exempt {

@@ -100,12 +100,14 @@ func (r *Enforcer[T]) toDecide(touched []string) []string {
 	ids := slices.Clone(touched)
 	for i := range r.record.Measures {
 		m := &r.record.Measures[i]
-		ids = append(append(ids, m.VM), m.Exempt...)
+		if ids = append(ids, m.Exempt...); !r.def.ByReference {
+			ids = append(ids, m.VM)
+		}
 		if r.def.NamedIn != nil {
 			ids = append(ids, r.def.NamedIn(&m.Terms)...)
 		}
 	}
-	return slices.DeleteFunc(sortedOnce(ids), func(id string) bool { return !r.roster.has(id) })
+	return sortedOnce(slices.DeleteFunc(ids, func(id string) bool { return !r.roster.has(id) }))
 }
 
 // vmsOf returns VMs by their ids. One that the log does not have yet has only its id.

@@ -119,10 +119,13 @@ func MatchPorts(ports []fsm.PortRange) (tests []string) {
 // Drop returns the end of a rule that drops IP packets, and counts them under a name. Receipts show the count under their block's id.
 func Drop(name string) string { return "meta protocol @" + DropCounters(name).Name + " drop" }
 
+// DropChain returns the name of a regular chain whose counters count like those of Drop. It costs the kernel less than a set.
+func DropChain(name string) string { return name + "_dropped" }
+
 // DropCounters returns the set that Drop needs.
 func DropCounters(name string) table.Set {
 	const ipv4, ipv6 = "0x0800", "0x86dd"
-	return table.Set{Name: name + "_dropped", Type: "ether_type", Counter: true, Elements: table.ElementsOf(ipv4, ipv6)}
+	return table.Set{Name: DropChain(name), Type: "ether_type", Counter: true, Elements: table.ElementsOf(ipv4, ipv6)}
 }
 
 // Directions returns the directions of the packets that a block with this direction applies to.

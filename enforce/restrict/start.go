@@ -3,8 +3,6 @@ package restrict
 import (
 	"cmp"
 	"context"
-	"encoding/json"
-	"hash/crc32"
 	"slices"
 
 	"github.com/palisade/palisade/enforce"
@@ -21,7 +19,7 @@ func (r *Enforcer[T]) Start(ctx context.Context, o Options, id string, nics []fs
 	}
 	id = cmp.Or(guestWithFixedTap(r.record.Guests, nics), id)
 	c := &Change{Local: enforce.Local{NICs: enforce.MapOf(map[string][]fsm.NIC{id: nics})}}
-	p := &Plan[T]{Measures: r.record.Measures, Shared: r.record.Shared, Now: o.Now()}
+	p := &Plan[T]{Measures: r.record.Measures, Shared: r.record.Shared, Members: r.record.Members, Now: o.Now()}
 	p.Links = r.followLinks(p)
 	r.planSaved(p, c)
 	owners := tapOwners(c.Local.NICs.All())
@@ -29,20 +27,21 @@ func (r *Enforcer[T]) Start(ctx context.Context, o Options, id string, nics []fs
 		p.Measures[i].Ahead = withoutOthers(m.Ahead, m.VM, owners)
 	}
 	if r.def.Enforces != nil {
-		p.Guests[id] = hostOf(&State{Local: &c.Local}, p.Links).started(p.Guests[id], nics)
+		p.Guests[id] = hostOf(&State{Local: &c.Local, withAddresses: r.def.BeforeNAT}, p.Links).started(p.Guests[id], nics)
 	}
 	r.record.Guests = p.Guests
-	text, err := json.Marshal(r.record)
+	parts, err := r.record.encode()
 	if err != nil {
 		return err
 	}
+	r.record.join(parts)
 	if r.origin == booted {
 		r.origin = hooked
 	}
-	if err := r.applyAll(ctx, o.Kernel, p, marker(crc32.ChecksumIEEE(text), r.origin)); err != nil {
+	if err := r.applyAll(ctx, o.Kernel, p, marker(r.record.sum, r.origin)); err != nil {
 		return err
 	}
-	return boot.WriteRestriction(o.Dir, r.def.Table, text)
+	return boot.WriteRestriction(o.Dir, r.def.Table, r.record.text)
 }
 
 // guestWithFixedTap returns the saved guest that has a fixed tap of these NICs, or "". On OpenNebula, only that tap identifies a VM.
@@ -61,6 +60,9 @@ func guestWithFixedTap(guests map[string]Guest, nics []fsm.NIC) string {
 // started returns a saved guest with new NICs. It keeps the matches of its earlier interfaces, whose counters the agent has not read yet.
 func (h *host) started(g Guest, nics []fsm.NIC) Guest {
 	g.Here, g.NICs = true, slices.Clone(nics)
+	if h.withAddresses && g.Addresses == nil {
+		g.Addresses = addressesOfNICs(nics)
+	}
 	g.Matches = slices.DeleteFunc(g.Matches, func(c NICMatch) bool {
 		replaced := slices.ContainsFunc(nics, func(n fsm.NIC) bool { return n.Tap == c.Interface() })
 		return c.Interface() == "" || replaced // a packet that also matched by its address would be counted twice

@@ -30,6 +30,7 @@ type Enforcer[T any] struct {
 	away     []string // see Definition.Away
 	ahead    ahead
 	roster   roster
+	members  memberTracker
 	expires  time.Time
 	timer    *time.Timer            // calls Options.Wake at expires
 	families map[table.Family]error // whether the kernel has the families that may be missing
@@ -74,7 +75,7 @@ func (r *Enforcer[T]) Sync(ctx context.Context, c Change) error {
 	dirty := r.dirty.Swap(false)
 	r.roster.touched.All = r.roster.touched.All || dirty
 	r.noteTouched(&c)
-	due := dirty || relinked || r.concerns(&c)
+	due := r.def.ByReference && r.noteMembers(&c) || dirty || relinked || r.concerns(&c)
 	c.Events = nil
 	r.last = c
 	if due {
@@ -157,7 +158,7 @@ func exemptsHere[T any](view *fsm.View, e *fsm.Event, plan *Plan[T]) bool {
 	if subject.VM == "" && subject.Account == "" {
 		return true
 	}
-	if !slices.ContainsFunc(plan.Measures, func(m Measure[T]) bool { return m.VM == "" && m.Block != "" }) {
+	if !slices.ContainsFunc(plan.Measures, func(m Measure[T]) bool { return m.ForAllVMs() && m.Block != "" }) {
 		return false
 	}
 	if _, here := plan.Guests[subject.VM]; here || e.Type == fsm.EventExemptionMoved { // the event does not name its former subject

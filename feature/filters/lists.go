@@ -4,7 +4,6 @@ import (
 	"bytes"
 
 	"github.com/palisade/palisade/enforce/restrict"
-	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -12,8 +11,6 @@ import (
 type list struct {
 	senders
 	packed, lengths []byte // from which it was made
-	// loaded names the last of its sets. That gets its elements after all others have theirs.
-	loaded string
 }
 
 // listOf returns a list of the shared data. It is the earlier one, which may be nil, unless its content has changed.
@@ -23,9 +20,6 @@ func listOf(name string, shared restrict.Shared, earlier *list) *list {
 		return earlier
 	}
 	content, _ := fsm.UnpackPrefixes(l.packed) // this package has packed it, and saved records have checksums
-	prefix := nameFor("list", name)
-	l.senders, l.loaded = sendersOf(prefix, content, l.lengths, true), prefix+"_loaded"
-	const ipv4, ipv6 = "0x0800", "0x86dd"
-	l.sets = append(l.sets, table.Set{Name: l.loaded, Type: "ether_type", Elements: table.ElementsOf(ipv4, ipv6), Gradual: true})
+	l.senders = sendersOf(nameFor("list", name), content, l.lengths, true)
 	return l
 }

@@ -39,15 +39,14 @@ func decideOldSources(s *restrict.State) (measures []restrict.Measure[netip.Pref
 
 // renderOldSources renders the sources of each VM as one block.
 func renderOldSources(old *restrict.Plan[netip.Prefix]) restrict.Rules {
-	p, sources := &plan{Guests: old.Guests}, map[string][]netip.Prefix{}
+	p, sources := &plan{Guests: old.Guests}, map[string]*terms{}
 	for _, m := range old.Measures {
 		if sources[m.VM] == nil {
-			p.Measures = append(p.Measures, measure{VM: m.VM, Block: nameFor("sources", m.VM)})
+			sources[m.VM] = &terms{PassTags: true}
+			p.Measures = append(p.Measures, measure{VM: m.VM, Block: nameFor("sources", m.VM), Terms: sources[m.VM]})
+			p.Members = append(p.Members, &restrict.Member{VM: m.VM})
 		}
-		sources[m.VM] = append(sources[m.VM], m.Terms)
-	}
-	for i, m := range p.Measures {
-		p.Measures[i].Terms = terms{Prefixes: sources[m.VM], PassTags: true}
+		sources[m.VM].Prefixes = append(sources[m.VM].Prefixes, m.Terms)
 	}
 	return (&renderer{}).render(p)
 }

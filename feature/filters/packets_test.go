@@ -33,11 +33,18 @@ type bed struct {
 
 func newBed(t *testing.T) *bed {
 	t.Helper()
-	b := &bed{t: t, Net: testnet.New(t), fleet: apitest.NewUpgraded(t, fsm.Format), nics: map[string][]fsm.NIC{}, enforcer: newEnforcer()}
+	return newBedInFormat(t, fsm.Format)
+}
+
+func newBedInFormat(t *testing.T, format uint32) *bed {
+	t.Helper()
+	b := &bed{t: t, Net: testnet.New(t), fleet: apitest.NewUpgraded(t, format), nics: map[string][]fsm.NIC{}, enforcer: newEnforcer()}
 	b.tables = nft.NewTables(nft.Options{NetNS: b.Host.NS.FD})
 	t.Cleanup(func() { _ = b.tables.Close() })
 	b.options = restrict.Options{Kernel: b.tables.Open("peers"), Dir: t.TempDir(), Links: links.New(slog.New(slog.DiscardHandler))}
-	b.options.Links.Set(links.Link{Index: 1, Name: "up0", Kind: "veth", MAC: fsm.MAC{2}})
+	b.options.Links.Set(links.Link{Index: 1, Name: "up0", Kind: "veth", MAC: fsm.MAC{2}}, links.Link{Index: 2, Name: "br0", Kind: "bridge"},
+		links.Link{Index: 3, Name: "vnet1", Kind: "veth", Master: 2, MasterKind: "bridge"},
+		links.Link{Index: 4, Name: "vnet2", Kind: "veth", Master: 2, MasterKind: "bridge"})
 	featuretest.Open(t, b.Enforcer, b.options)
 	for _, network := range []string{"10.8.0.0/24", "fd08::/64"} { // routed addresses are unique here
 		b.fleet.Apply(fsm.Network{Prefix: netip.MustParsePrefix(network), Shared: true}.Put())
@@ -56,6 +63,11 @@ func (b *bed) run(id, owner string, nic fsm.NIC) {
 	b.nics[id] = []fsm.NIC{nic}
 	b.fleet.Apply(fsm.ObserveVM{ID: id, NICs: b.nics[id], Node: "n1", Phase: fsm.PhaseRunning, Epoch: 1})
 	b.fleet.Apply(fsm.DeclareVM{ID: id, Owner: owner})
+}
+
+func (b *bed) registerNode() {
+	addresses := []netip.Addr{b.Host.V4, b.Host.V6, b.Routed.V4.Prev(), b.Routed.V6.Prev()}
+	b.fleet.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format, Addresses: addresses}})
 }
 
 // round makes one round of the restriction.
@@ -121,14 +133,21 @@ func (b *bed) checkExplained(what string, closed func(*testnet.Flow) bool) {
 	b.t.Helper()
 	b.check(what, closed)
 	for _, f := range b.EveryPath() {
-		p := fsm.Packet{Src: f.From.V4, Dst: f.To.V4, Protocol: 17, SrcPort: testnet.Port, DstPort: testnet.Port}
-		if f.V6 {
-			p.Src, p.Dst = f.From.V6, f.To.V6
-		}
-		if e := enforce.Explain(b.fleet.View(), featuretest.Current(nil, b.nics).Local, p); (e.Verdict == fsm.VerdictDrop) != closed(f) {
+		if e := b.explain(f); (e.Verdict == fsm.VerdictDrop) != closed(f) {
 			b.t.Errorf("%s: %v is explained as %s: %s", what, f, e.Verdict, e.Why)
 		}
 	}
+}
+
+func (b *bed) explain(f *testnet.Flow) fsm.Explanation {
+	p := fsm.Packet{Src: f.From.V4, Dst: f.To.V4, Protocol: 17, SrcPort: testnet.Port, DstPort: testnet.Port}
+	if f.V6 {
+		p.Src, p.Dst = f.From.V6, f.To.V6
+	}
+	if f.From == b.Host && f.To == b.Routed { // the node has another address there
+		p.Src = p.Dst.Prev()
+	}
+	return enforce.Explain(b.fleet.View(), featuretest.Current(nil, b.nics).Local, p)
 }
 
 func (b *bed) fromOutsideTo(receivers ...*testnet.Endpoint) func(*testnet.Flow) bool {
@@ -168,11 +187,11 @@ func TestSendersAreKeptFromOneCustomer(t *testing.T) {
 
 func TestAPortIsOpenOnlyToNamedAndProtectedSenders(t *testing.T) {
 	b := newBed(t)
-	b.fleet.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format, Addresses: []netip.Addr{b.Host.V4, b.Host.V6}}})
+	b.registerNode()
 	b.block(fsm.Target{ToVM: "bridged"},
 		fsm.Terms{Kind: fsm.Ports, Ports: closedPort(), ExceptFrom: &fsm.Senders{Prefixes: networksOf(b.Outside, 0)[:1]}})
 	closed := func(f *testnet.Flow) bool {
-		return f.To == b.Blocked && f.From != b.Host && (f.From != b.Outside || f.V6)
+		return f.To == b.Blocked && (f.From != b.Outside || f.V6)
 	}
 	b.checkExplained("only IPv4 is named", closed)
 	b.fleet.Apply(fsm.PutProtected{VM: "routed"})
@@ -270,9 +289,12 @@ func TestAnUrgentBlockDoesNotWaitForAList(t *testing.T) {
 	if r := b.receipt(listed); r.Enforced || !b.receipt(urgent).Enforced || !b.Status().Delayed {
 		t.Fatalf("while the list is being loaded, its receipt is %+v, and that of the urgent block %+v", r, b.receipt(urgent))
 	}
-	open := b.Flow(b.Outside, b.Routed, true)
-	open.Send(packets)
-	open.Arrived(t, packets)
+	stranger, control := b.Flow(b.Innocent, b.Routed, false), b.Flow(b.Innocent, b.Outside, false)
+	stranger.Send(packets)
+	control.Send(packets)
+	if control.Arrived(t, packets); stranger.Lost() != packets {
+		t.Errorf("while the list is being loaded, %d packets of a stranger have arrived", packets-stranger.Lost())
+	}
 	for b.Status().Delayed {
 		b.round()
 	}
@@ -342,7 +364,8 @@ func TestTheEntryChainDoesNotGrowWithBlocks(t *testing.T) {
 	p := &plan{Guests: map[string]restrict.Guest{}}
 	for i := range 200 {
 		vm := fmt.Sprint("vm", i)
-		p.Measures = append(p.Measures, measure{VM: vm, Block: fmt.Sprint("b", i+1), Terms: terms{List: "cn", NewOnly: true}})
+		p.Measures = append(p.Measures, measure{VM: vm, Block: fmt.Sprint("b", i+1), Terms: &terms{List: "cn", NewOnly: true}})
+		p.Members = append(p.Members, &restrict.Member{VM: vm})
 		p.Guests[vm] = restrict.Guest{
 			Matches: []restrict.NICMatch{{Key: restrict.ByInterface, Element: vm}},
 			AtBoot:  []restrict.NICMatch{{Key: restrict.ByMAC, Element: fsm.MAC{2, byte(i)}.String()}},

@@ -14,5 +14,5 @@ func TestRoundsEqualAFullComputation(t *testing.T) {
 	ofOne.From = &fsm.Senders{Prefixes: []netip.Prefix{netip.MustParsePrefix("198.51.100.0/24")}}
 	ofAll := ofOne
 	ofAll.Target.AllVMs = true
-	featuretest.CheckRounds(t, func() *restrict.Enforcer[terms] { return newEnforcer().Enforcer }, ofOne, ofAll)
+	featuretest.CheckRounds(t, func() *restrict.Enforcer[*terms] { return newEnforcer().Enforcer }, ofOne, ofAll)
 }

@@ -3,22 +3,24 @@ package filters
 import (
 	"crypto/sha256"
 	"fmt"
-	"net/netip"
+	"maps"
 	"slices"
-	"strings"
 
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/fsm"
 )
 
-// priority makes these rules run after those of ordinary blocks.
+// priority makes these rules run after those of ordinary blocks, and before source NAT.
 const priority = -490
 
-// The chains that all blocks share.
+// The chains and the sets that all filters share.
 const (
-	spared    = "spared"     // accepts what no block may drop
-	byAddress = "by_address" // finds the chain of a VM whose interface is not known
+	spared            = "spared"            // accepts what no filter may drop
+	sparedByAllowOnly = "spared_allow_only" // also accepts what a filter that allows only some senders may not drop
+	byAddress         = "by_address"        // finds the chain of a VM whose interface is not known
+	nodesSet          = "nodes"             // see nodesKey
+	thisNodeSet       = "this_node"
 )
 
 // nameFor returns a name for a set or a chain that stands for any text.
@@ -27,51 +29,98 @@ func nameFor(kind, text string) string {
 	return fmt.Sprintf("%s_%x", kind, sum[:8])
 }
 
-// renderer keeps the lists of its last plan, because their sets take long to make.
-type renderer struct{ lists map[string]*list }
+// renderer keeps the parts of its last plan that take long to make.
+type renderer struct {
+	round     uint64
+	lists     map[string]*list
+	filters   map[string]*filter // by block
+	receivers map[receiverID]*receiver
+	to        verdictMaps // to the chains of receivers
+}
 
 // layout is a table that is being rendered.
 type layout struct {
-	table.Table
+	table.Table // what all families have, without the chains in called and used
+	*renderer
+
 	plan  *plan
 	rules restrict.Rules
 	nics  []restrict.NICMatch
-	lists map[string]*list
+	// These chains name no interface.
+	called []table.Chain
+	used   []usedChain
+
+	ofVM, ofAccount map[string][]*filter
+	ofAllVMs        []forAllVMs
+	chainOf         map[string]string // of the guests that have filters of their own or of accounts
+}
+
+// forAllVMs is a filter for all VMs, with the sorted ids of the guests that it leaves out.
+type forAllVMs struct {
+	*filter
+	exempt []string
 }
 
 func (r *renderer) render(p *plan) restrict.Rules {
-	l := &layout{plan: p, lists: map[string]*list{}, rules: restrict.Rules{Needs: map[string][]string{}}}
-	var entry, vms []string
-	ofVM, added := map[string][]*measure{}, map[string]bool{}
-	for i := range p.Measures {
-		m := &p.Measures[i]
-		if name := m.Terms.List; name != "" && l.lists[name] == nil {
-			l.lists[name] = listOf(name, p.Shared, r.lists[name])
-			l.Sets = append(l.Sets, l.lists[name].sets...)
-		}
-		if !added[m.Block] {
-			added[m.Block] = true
-			l.addBlock(m)
-		}
-		if m.VM == "" {
-			entry = append(entry, calls(m)...)
-			continue
-		}
-		if ofVM[m.VM] == nil {
-			vms = append(vms, m.VM)
-		}
-		ofVM[m.VM] = append(ofVM[m.VM], m)
+	if r.round++; r.receivers == nil {
+		r.receivers = map[receiverID]*receiver{}
 	}
-	r.lists = l.lists
-	if len(entry) > 0 && !p.Booting {
-		l.Sets = append(l.Sets, p.InterfaceSets(&l.rules)...)
+	l := &layout{
+		renderer: r, plan: p, rules: restrict.Rules{Needs: map[string][]string{}},
+		called: make([]table.Chain, 0, len(p.Measures)+1), used: make([]usedChain, 0, 2*len(p.Measures)),
+		ofVM: make(map[string][]*filter, len(p.Measures)), ofAccount: map[string][]*filter{}, chainOf: map[string]string{},
 	}
+	entry := l.addFilters()
 	l.addSpared()
-	entry = append(entry, l.addVMs(vms, ofVM)...)
-	l.Chains = append(l.Chains, table.Chain{Name: restrict.Hook(fsm.In), Hook: restrict.Hook(fsm.In), Priority: priority, Rules: entry})
-	l.rules.Tables = restrict.Everywhere(l.Table, l.nics)
+	l.addReceivers()
+	maps.DeleteFunc(r.receivers, func(_ receiverID, c *receiver) bool { return c.round != r.round })
+	l.rules.Tables = l.tables(entry)
 	return l.rules
 }
+
+// tables returns the table of each family, given the rules for all VMs.
+func (l *layout) tables(allVMs []string) []table.Table {
+	nat := l.judgeBeforeNAT()
+	bridged := l.complete(table.Bridge, slices.Concat(nat.onBridge, allVMs), nil)
+	// Only while the node routes is it certain that a packet with its address is its own.
+	routed := l.complete(table.Inet, slices.Concat(nat.whileRouting, allVMs), each(matchSenders(thisNodeSet), "udp sport 53 accept"))
+	routed.Sets, routed.Chains = slices.Concat(routed.Sets, nat.sets, l.addressSets(thisNodeSet, thisNodeKey)), append(routed.Chains, nat.chains...)
+	tables := append([]table.Table{bridged, routed}, restrict.OnDevices(l.complete(table.Netdev, slices.Concat(nat.onBridge, allVMs), nil), l.nics)...)
+	for i := range tables {
+		t := &tables[i]
+		t.Chains = append(slices.Grow(t.Chains, len(l.called)+len(l.used)), l.called...)
+		for _, c := range l.used {
+			if c.everywhere || t.Family == table.Bridge {
+				t.Chains = append(t.Chains, *c.Chain)
+			}
+		}
+	}
+	return tables
+}
+
+// complete returns the table of a family with its base chain, which begins with some rules, and with the maps that it looks into. answers
+// accept the packets that only this family can tell to be answers.
+func (l *layout) complete(family table.Family, entry, answers []string) table.Table {
+	t, addresses := table.Table{Family: family, Chains: slices.Clone(l.Chains)}, []restrict.Key{restrict.ByIPv4, restrict.ByIPv6}
+	if family == table.Bridge {
+		addresses = append([]restrict.Key{restrict.ByMAC}, addresses...)
+	}
+	ofInterfaces, toInterface := l.to.declare("to_", restrict.ByInterface, restrict.BySharedIPv4, restrict.BySharedIPv6)
+	ofAddresses, toAddress := l.to.declare("to_", addresses...)
+	t.Sets, entry = slices.Concat(l.Sets, ofInterfaces, ofAddresses), append(entry, toInterface...)
+	if len(toAddress) > 0 {
+		// Packets that leave for the VM's node are not judged here: NAT may still give them another source.
+		t.Chains = append(t.Chains, table.Chain{Name: byAddress, Rules: toAddress})
+		entry = append(entry, each([]string{`meta oifkind "tun"`, `meta oifkind "veth"`, "oifname " + restrict.Venet}, "goto "+byAddress)...)
+	}
+	answers = slices.Concat(each(restrict.MatchLaterFragments(), "accept"), answers, []string{ntpAnswer + " accept", "goto " + spared})
+	t.Chains = append(t.Chains, table.Chain{Name: sparedByAllowOnly, Rules: answers},
+		table.Chain{Name: restrict.Hook(fsm.In), Hook: restrict.Hook(fsm.In), Priority: priority, Rules: entry})
+	return t
+}
+
+// ntpAnswer matches what a time server sends to a client that asks from its own port of NTP. Servers ignore packets in this mode.
+const ntpAnswer = "udp sport 123 udp dport 123 @th,64,8 & 0x7 == 0x4"
 
 func (l *layout) addChain(name string, rules ...[]string) {
 	l.Chains = append(l.Chains, table.Chain{Name: name, Rules: slices.Concat(rules...)})
@@ -80,136 +129,95 @@ func (l *layout) addChain(name string, rules ...[]string) {
 func (l *layout) addSpared() {
 	prefixes, _ := fsm.UnpackPrefixes(l.plan.Shared[protectedKey]) // see listOf
 	protected := sendersOf("protected", prefixes, lengthsOf(prefixes, nil), false)
-	l.Sets = append(l.Sets, protected.sets...)
-	l.addChain(spared, each(restrict.MatchNeighbourDiscovery(), "accept"), protected.rules("accept", "return"))
+	l.Sets = slices.Concat(l.Sets, protected.sets, l.addressSets(nodesSet, nodesKey))
+	dhcp := []string{"udp sport 67 udp dport 68", "udp sport 547 udp dport 546"}
+	l.called = append(l.called, table.Chain{Name: spared, Rules: slices.Concat(
+		each(restrict.MatchNeighbourDiscovery(), "accept"), each(dhcp, "accept"), protected.rules("accept", "return"))})
 }
 
-// calls returns the rules that send packets to the chain of a block.
-func calls(m *measure) []string {
-	if len(m.Terms.Ports) == 0 {
-		return []string{"jump " + m.Block}
+// addressSets returns the sets for matchSenders, with the addresses in the shared data of a key.
+func (l *layout) addressSets(name, key string) []table.Set {
+	prefixes, _ := fsm.UnpackPrefixes(l.plan.Shared[key]) // see listOf
+	var v4, v6 []string
+	for p := range prefixes.All() {
+		if p.Addr().Is4() {
+			v4 = append(v4, p.Addr().String())
+		} else {
+			v6 = append(v6, p.Addr().String())
+		}
 	}
-	return each(restrict.MatchPorts(m.Terms.Ports), "jump "+m.Block)
+	return []table.Set{
+		{Name: name + "4", Type: "ipv4_addr", Elements: table.ElementsOf(v4...)},
+		{Name: name + "6", Type: "ipv6_addr", Elements: table.ElementsOf(v6...)},
+	}
 }
 
-// addBlock adds two chains: one that tests the sender, and one for the packets that the block is about.
-func (l *layout) addBlock(m *measure) {
-	hit := m.Block + "_hit"
-	named, loading := fewSenders(m.Terms.Prefixes), []string(nil)
-	if list := l.lists[m.Terms.List]; list != nil {
-		named, loading = list.senders, []string{"meta protocol != @" + list.loaded + " return"}
+func matchSenders(set string) []string {
+	return []string{"ip saddr @" + set + "4", "ip6 saddr @" + set + "6"}
+}
+
+// addFilters adds the chains and the lists of all filters, and returns the rules that call those for all VMs.
+func (l *layout) addFilters() (entry []string) {
+	earlier, needing := *l.renderer, map[*list][]string{}
+	l.lists, l.filters = map[string]*list{}, make(map[string]*filter, len(l.plan.Measures))
+	for i := range l.plan.Measures {
+		m := &l.plan.Measures[i]
+		f := l.filters[m.Block] // a record of 0.11 has a measure for each VM of an account
+		if f == nil {
+			list := l.list(m.Terms.List, earlier.lists)
+			if f = earlier.filters[m.Block]; f == nil || f.terms != m.Terms || f.list != list {
+				f = newFilter(m, list)
+			}
+			l.filters[m.Block], l.called, l.Sets = f, append(l.called, f.hits...), append(l.Sets, f.sets...)
+			if list != nil {
+				needing[list] = append(needing[list], m.Block)
+			}
+		}
+		switch {
+		case m.VM != "":
+			l.ofVM[m.VM] = append(l.ofVM[m.VM], f)
+		case m.Account != "":
+			l.ofAccount[m.Account] = append(l.ofAccount[m.Account], f)
+		default:
+			l.ofAllVMs, entry = append(l.ofAllVMs, forAllVMs{f, m.Exempt}), append(entry, l.addForAllVMs(m, f)...)
+		}
+	}
+	for _, list := range l.lists {
 		for _, set := range list.sets {
-			l.rules.Needs[set.Name] = append(l.rules.Needs[set.Name], m.Block)
+			l.rules.Needs[set.Name] = needing[list]
 		}
 	}
-	if m.Terms.Except { // fails open while the list is being loaded, or its senders would be dropped too
-		l.addChain(m.Block, loading, named.rules("return", "goto "+hit), []string{"goto " + hit})
-	} else {
-		l.addChain(m.Block, named.rules("goto "+hit, "return"))
+	if len(entry) > 0 && !l.plan.Booting {
+		l.Sets = append(l.Sets, l.plan.InterfaceSets(&l.rules)...)
 	}
-	l.Sets = append(l.Sets, restrict.DropCounters(m.Block))
-	drop := append(passing(&m.Terms), restrict.Drop(m.Block))
-	if m.VM != "" {
-		l.addChain(hit, drop)
-		return
-	}
-	l.addChain(hit, l.forAllVMs(m, m.Block+"_drop"))
-	l.addChain(m.Block+"_drop", drop)
+	return entry
 }
 
-// unblockable returns the senders that belong to no single machine, such as link-local ones, as far as a block may name them.
-func unblockable(t *terms) (prefixes []netip.Prefix) {
-	for _, g := range fsm.BuiltinProtected() {
-		if t.List != "" || slices.ContainsFunc(t.Prefixes, g.Prefix.Overlaps) {
-			prefixes = append(prefixes, g.Prefix)
-		}
+// list adds the sets of a list unless the table has them. It returns nil for the name "".
+func (l *layout) list(name string, earlier map[string]*list) *list {
+	if name != "" && l.lists[name] == nil {
+		l.lists[name] = listOf(name, l.plan.Shared, earlier[name])
+		l.Sets = append(l.Sets, l.lists[name].sets...)
 	}
-	return prefixes
+	return l.lists[name]
 }
 
-// passing returns the rules for the packets that a block lets pass. Those that the VM's other blocks may still drop return.
-func passing(t *terms) []string {
-	rules := []string{"jump " + spared}
-	if !t.Except { // otherwise any neighbour could use a link-local address to reach the closed ports
-		rules = append(rules, each(fewSenders(unblockable(t)).wide, "return")...)
-	}
-	switch {
-	case t.NewOnly:
-		rules = append(rules, each(restrict.MatchReplies(), "return")...)
-	case len(t.Ports) > 0:
-		rules = append(rules, each(restrict.MatchLaterFragments(), "return")...)
-	}
-	if slices.ContainsFunc(t.Ports, func(p fsm.PortRange) bool { return !fsm.HasPorts(p.Protocol) }) {
-		rules = append(rules, restrict.AcceptTooBig()...)
-	}
-	return rules
-}
-
-// forAllVMs returns the rules that go to a chain with the packets to any VM that is not exempt from a block.
-func (l *layout) forAllVMs(m *measure, chain string) []string {
+// addForAllVMs adds the chains that apply a filter to any VM that is not exempt, and returns the rules that call them. The sender is tested
+// before the receiver, because most are not listed.
+func (l *layout) addForAllVMs(m *measure, f *filter) []string {
+	l.call(&f.test, &f.use, true) // for the packets that the node routes
+	anyVM, toVM := m.Block+"_all", m.Block+"_to_vm"
+	l.addChain(anyVM, f.senders().rules("goto "+toVM, "return"))
 	affected := l.plan.MatchesOf(l.plan.VMsOf(m)...)
 	l.nics = append(l.nics, affected...)
 	if l.plan.Booting { // the node's own interfaces can't be told from those of VMs yet
 		vms := restrict.Set{Name: m.Block + "_vms", Matches: affected}
 		l.Sets = append(l.Sets, vms.Declare()...)
-		return vms.Rules(fsm.In, "goto "+chain)
+		l.addChain(toVM, vms.Rules(fsm.In, "goto "+f.hit))
+	} else {
+		exempt := restrict.Set{Name: m.Block + "_exempt", Matches: l.plan.MatchesOf(m.Exempt...)}
+		l.Sets = append(l.Sets, exempt.Declare()...)
+		l.addChain(toVM, restrict.ForAnyVM(fsm.In, exempt.Rules(fsm.In, "return"), f.hit))
 	}
-	exempt := restrict.Set{Name: m.Block + "_exempt", Matches: l.plan.MatchesOf(m.Exempt...)}
-	l.Sets = append(l.Sets, exempt.Declare()...)
-	return restrict.ForAnyVM(fsm.In, exempt.Rules(fsm.In, "return"), chain)
-}
-
-// addVMs adds the chains of VMs and the maps that lead there, and returns the rules that look up the receiver of a packet.
-func (l *layout) addVMs(vms []string, ofVM map[string][]*measure) (entry []string) {
-	added, chains := map[string]bool{}, map[restrict.Key]map[string]string{}
-	for _, vm := range vms {
-		name, rules := chainOfVM(ofVM[vm])
-		guest := l.plan.Guests[vm]
-		l.nics = append(l.nics, guest.Matches...)
-		for _, c := range slices.Concat(guest.Matches, guest.AtBoot, ofVM[vm][0].Ahead) {
-			if chains[c.Key] == nil {
-				chains[c.Key] = map[string]string{}
-			}
-			if _, taken := chains[c.Key][c.Element]; !taken { // the VMs of this node come first
-				chains[c.Key][c.Element] = name
-			}
-		}
-		if !added[name] {
-			added[name] = true
-			l.addChain(name, rules)
-		}
-	}
-	lookUp := func(keys ...restrict.Key) (rules []string) {
-		for _, k := range keys {
-			var elements []string
-			for key, chain := range chains[k] {
-				elements = append(elements, table.Jump(key, chain))
-			}
-			if len(elements) > 0 {
-				l.Sets = append(l.Sets, table.Set{Name: "to_" + string(k), Type: k.Type(), Verdicts: true, Elements: table.ElementsOf(elements...)})
-				rules = append(rules, k.Field(fsm.In)+" vmap @to_"+string(k))
-			}
-		}
-		return rules
-	}
-	entry = lookUp(restrict.ByInterface, restrict.BySharedIPv4, restrict.BySharedIPv6)
-	if rules := lookUp(restrict.ByMAC, restrict.ByIPv4, restrict.ByIPv6); len(rules) > 0 {
-		// Packets that leave for the VM's node are not judged here: NAT may still give them another source.
-		l.addChain(byAddress, rules)
-		entry = append(entry, each([]string{`meta oifkind "tun"`, `meta oifkind "veth"`, "oifname " + restrict.Venet}, "goto "+byAddress)...)
-	}
-	return entry
-}
-
-// chainOfVM returns the chain for a VM with these measures. VMs with the same blocks share it. It names no interface, because the maps
-// also lead there from the mirrored chains of macvtaps.
-func chainOfVM(measures []*measure) (name string, rules []string) {
-	if slices.ContainsFunc(measures, func(m *measure) bool { return !m.Terms.PassTags }) {
-		rules = []string{"meta protocol vlan drop", "meta protocol 8021ad drop"} // the kernel has removed the first tag
-	}
-	var blocks []string
-	for _, m := range measures {
-		blocks, rules = append(blocks, m.Block), append(rules, calls(m)...)
-	}
-	return nameFor("vm", strings.Join(blocks, " ")), append(rules, "accept") // or the next map would find the VM again
+	return onPorts(f.terms, "jump "+anyVM)
 }

@@ -42,10 +42,10 @@ func lengthsOf(prefixes fsm.PrefixSet, earlier []length) []length {
 	return all
 }
 
-// coarseFor returns the length of the coarse set that stands for the prefixes of a length. Wide IPv6 prefixes would need too many keys.
+// coarseFor returns the length of the coarse set that stands for the prefixes of a length. Wide prefixes would need too many keys.
 func coarseFor(l length) (coarse length, covered bool) {
 	if l&ipv6Length == 0 {
-		return coarse4 / 2, true
+		return coarse4 / 2, bitsOf(l) >= coarse4-2
 	}
 	return coarse6/2 | ipv6Length, bitsOf(l) >= coarse6
 }
@@ -105,6 +105,16 @@ func sendersOf(name string, prefixes fsm.PrefixSet, lengths []length, gradual bo
 		}
 	}
 	return s
+}
+
+// setsOf returns sets with a name for prefixes that are not those of a list.
+func setsOf(name string, prefixes []netip.Prefix) senders {
+	var all fsm.PrefixSetBuilder
+	for _, p := range prefixes {
+		all.Add(p)
+	}
+	set, _ := all.Set()
+	return sendersOf(name, set, lengthsOf(set, nil), false)
 }
 
 // fewSenders returns the tests for a few prefixes, which need no sets.

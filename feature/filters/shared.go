@@ -1,6 +1,8 @@
 package filters
 
 import (
+	"bytes"
+	"net/netip"
 	"slices"
 
 	"github.com/palisade/palisade/enforce/restrict"
@@ -8,7 +10,11 @@ import (
 )
 
 // The keys of the data that measures share. All values but the lengths are packed prefixes.
-const protectedKey = "protected"
+const (
+	protectedKey = "protected" // the senders that pass all filters
+	nodesKey     = "nodes"     // the addresses of nodes and gateways, which no filter with "from" drops
+	thisNodeKey  = "this node" // its addresses
+)
 
 func listKey(name string) string { return "list " + name }
 
@@ -26,12 +32,13 @@ func (l *packedLists) share(s *restrict.State, measures []measure, before restri
 	if len(measures) == 0 {
 		return nil
 	}
-	shared := restrict.Shared{protectedKey: protectedPrefixes(s.View).Pack()}
-	for _, m := range measures {
-		name := m.Terms.List
-		if _, done := shared[listKey(name)]; name == "" || done {
+	shared, done := protectedSenders(s), map[string]bool{"": true}
+	for i := range measures {
+		name := measures[i].Terms.List
+		if done[name] {
 			continue
 		}
+		done[name] = true
 		shared[listKey(name)], shared[lengthsKey(name)] = before[listKey(name)], before[lengthsKey(name)]
 		list, content, exists := s.View.List(name)
 		if !exists { // a restored state lacks it, but its block is kept
@@ -41,7 +48,7 @@ func (l *packedLists) share(s *restrict.State, measures []measure, before restri
 		if !cached {
 			packed = content.Pack()
 		}
-		if !slices.Equal(packed, before[listKey(name)]) {
+		if !bytes.Equal(packed, before[listKey(name)]) {
 			shared[lengthsKey(name)] = lengthsOf(content, before[lengthsKey(name)])
 		}
 		shared[listKey(name)], l.byHash[list.Hash] = packed, packed
@@ -49,12 +56,24 @@ func (l *packedLists) share(s *restrict.State, measures []measure, before restri
 	return shared
 }
 
-// protectedPrefixes returns the senders that no filter drops.
-func protectedPrefixes(view *fsm.View) fsm.PrefixSet {
-	var all fsm.PrefixSetBuilder
-	for _, g := range view.ProtectedSenders() {
-		all.Add(g.Prefix)
+// protectedSenders returns the senders that some or all filters let pass.
+func protectedSenders(s *restrict.State) restrict.Shared {
+	var always, nodes, own fsm.PrefixSetBuilder
+	for _, g := range s.View.AlwaysAllowedSenders() {
+		always.Add(g.Prefix)
 	}
-	set, _ := all.Set()
-	return set
+	for n := range s.View.Members() {
+		for _, a := range slices.Concat(n.Addresses, n.Gateways) {
+			nodes.Add(netip.PrefixFrom(a, a.BitLen()))
+			if n.ID == s.Local.Node && slices.Contains(n.Addresses, a) {
+				own.Add(netip.PrefixFrom(a, a.BitLen()))
+			}
+		}
+	}
+	shared := restrict.Shared{}
+	for key, builder := range map[string]*fsm.PrefixSetBuilder{protectedKey: &always, nodesKey: &nodes, thisNodeKey: &own} {
+		set, _ := builder.Set()
+		shared[key] = set.Pack()
+	}
+	return shared
 }

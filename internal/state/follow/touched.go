@@ -23,6 +23,13 @@ type Touched struct {
 // IDs returns the sorted ids of the VMs, which may be on any node, or forgotten. It is incomplete if All is set.
 func (t *Touched) IDs() []string { return slices.Sorted(maps.Keys(t.ids)) }
 
+// Add adds VMs by their ids.
+func (t *Touched) Add(ids ...string) {
+	for _, id := range ids {
+		t.add(id)
+	}
+}
+
 // AddByNICs adds the VMs to which a hypervisor has given a MAC address of a changed VM. The state may not have these interfaces yet.
 func (t *Touched) AddByNICs(reported iter.Seq2[string, []fsm.NIC]) {
 	if len(t.macs) == 0 {

@@ -1,0 +1,71 @@
+package filters
+
+import (
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/palisade/palisade/enforce/boot"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
+)
+
+func TestATransientVMThatStartsWithoutTheAgentHasItsFilters(t *testing.T) {
+	b := newBed(t)
+	b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{From: sendersAt(b.Routed)})
+	b.block(fsm.Target{ToAccount: "ann"}, fsm.Terms{From: sendersAt(b.Outside)})
+	nics := b.nics["bridged"]
+	delete(b.nics, "bridged")
+	b.fleet.Apply(fsm.ObserveVM{ID: "bridged", Node: "n1", Phase: fsm.PhaseRemoved, Epoch: 1})
+	b.round()
+	if vm, _ := b.fleet.View().VM("bridged"); vm.State != fsm.VMGone {
+		t.Fatalf("the VM is %s", vm.State)
+	}
+
+	hook := b.options
+	hook.Kernel, hook.Now = b.tables.Open("peers"), time.Now
+	if err := newEnforcer().Start(t.Context(), hook, "bridged", nics); err != nil {
+		t.Fatal(err)
+	}
+	b.check("after its start", either(b.fromOutsideTo(b.Blocked, b.Routed), openOnlyTo(b.Blocked, b.Host, b.Innocent, b.Outside)))
+}
+
+func TestAVMKeepsItsAccountsFiltersIfARestoreHasLostItsOwner(t *testing.T) {
+	b := newBed(t)
+	b.block(fsm.Target{ToAccount: "carol"}, fsm.Terms{From: sendersAt(b.Outside)})
+	backup := b.fleet.View()
+	b.fleet.Apply(fsm.DeclareVM{ID: "innocent", Owner: "carol"})
+	b.round()
+	featuretest.Sync(t, b.Enforcer, featuretest.Current(backup, b.nics))
+	b.check("in a fleet that was set back", b.fromOutsideTo(b.Innocent))
+	if kept := b.Status().Kept; !strings.Contains(kept, "filters of account carol for VM innocent") {
+		t.Errorf("the status says %q", kept)
+	}
+}
+
+func TestTheSavedFiltersOfRelease011HoldAfterABoot(t *testing.T) {
+	b := newBed(t)
+	const measure = `{"vm":%q,"block":"b1","what":"no packets from outside","terms":{"prefixes":["%v/32","%v/128"]},"ahead":[%s],"index":9}`
+	old := `{"index":9,"measures":[` +
+		fmt.Sprintf(measure, "bridged", b.Outside.V4, b.Outside.V6, `{"Key":"mac","Element":"52:54:00:00:00:02"}`) + "," +
+		fmt.Sprintf(measure, "innocent", b.Outside.V4, b.Outside.V6, ``) +
+		`],"guests":{"innocent":{"at_boot":[{"Key":"mac","Element":"52:54:00:00:00:03"}]}}}`
+	if err := boot.WriteRestriction(b.options.Dir, "peers", []byte(old)); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := newEnforcer().Boot(t.Context(), b.tables.Open("peers"), b.options.Dir); err != nil {
+		t.Fatal(err)
+	}
+	b.check("a VM of this node and one of another", b.fromOutsideTo(b.Blocked, b.Innocent))
+}
+
+func TestAnAccountsFilterIsSavedOnceAndNotForAllVMs(t *testing.T) {
+	b := newBed(t)
+	b.block(fsm.Target{ToAccount: "ann"}, fsm.Terms{From: sendersAt(b.Outside)})
+	saved, _, err := boot.ReadRestriction(b.options.Dir, "peers")
+	// 0.11 would read it among the measures as one for all VMs.
+	if text := string(saved); err != nil || strings.Count(text, `"terms"`) != 1 || strings.Contains(text, `"measures"`) {
+		t.Errorf("the record is %s; error %v", saved, err)
+	}
+}
