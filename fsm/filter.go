@@ -17,7 +17,8 @@ import (
 const (
 	MaxSenderPrefixes  = 32 // in one block
 	maxFiltersOfTarget = 16
-	maxFilters         = 1000 // in the fleet, without those on archived VMs
+	// MaxFilters limits those in the fleet, without the filters of archived VMs. Each change costs a node time in proportion to them.
+	MaxFilters = 5000
 	// MaxListedSenders limits the prefixes in all lists that filters name as their senders. Each list counts once.
 	MaxListedSenders = 250_000
 )
@@ -205,7 +206,7 @@ func (s *state) roomForFilter(t Target) *Error {
 	switch {
 	case onTarget >= maxFiltersOfTarget:
 		return &Error{CodeConflict, "target", fmt.Sprintf("%s has %d blocks already; lift one, or name a list", t, onTarget)}
-	case all >= maxFilters:
+	case all >= s.filterLimit():
 		return &Error{CodeConflict, "target", fmt.Sprintf("the fleet has %d filters already; lift one", all)}
 	}
 	return nil

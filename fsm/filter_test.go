@@ -166,8 +166,19 @@ func TestLimitsOfFilters(t *testing.T) {
 		d.must(keepOut(Target{ToVM: "web"}))
 	}
 	refused("16 blocks already", keepOut(Target{ToVM: "web"}))
-	for i := range maxFilters - maxFiltersOfTarget - 1 {
-		d.must(keepOut(Target{ToAccount: strconv.Itoa(i)}))
+}
+
+func TestTheFleetHasRoomForMaxFilters(t *testing.T) {
+	l := &oldLog{filters: MaxFilters - 1}
+	almostFull := l.start()
+	almostFull.format = Format
+	if refused := almostFull.roomForFilter(Target{ToVM: "web"}); refused != nil {
+		t.Errorf("the last filter is refused: %v", refused)
 	}
-	refused("1000 filters", keepOut(Target{ToVM: "shop"}))
+	l.filters++
+	full := l.start()
+	full.format = Format
+	if refused := full.roomForFilter(Target{ToVM: "web"}); refused == nil || !strings.Contains(refused.Detail, strconv.Itoa(MaxFilters)) {
+		t.Errorf("one too many gives %v", refused)
+	}
 }

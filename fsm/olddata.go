@@ -46,6 +46,7 @@ const (
 	feedsUsedBothWays
 	noSenderPassesFilters
 	anySaleEndsFilters
+	thousandFilters
 
 	oldBehaviourCount
 )
@@ -115,6 +116,8 @@ func oldBehaviourEnds() [oldBehaviourCount]uint8 {
 		noSenderPassesFilters: 19,
 		// A sale ended a VM's filters and the blocks on its addresses even if no person had confirmed it, and a VM had no FormerOwners.
 		anySaleEndsFilters: 19,
+		// The fleet could have 1,000 filters.
+		thousandFilters: 19,
 	}
 }
 
@@ -143,6 +146,14 @@ func (s *state) objectLimit() int {
 		return 1_000_000
 	}
 	return maxObjects
+}
+
+// filterLimit returns MaxFilters, or the lower limit of an older format.
+func (s *state) filterLimit() int {
+	if s.before(thousandFilters) {
+		return 1000
+	}
+	return MaxFilters
 }
 
 // followReinstall passes the exemptions of deleted VMs to the customer's only other VM with the same name, if that has appeared since

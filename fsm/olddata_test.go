@@ -20,7 +20,7 @@ import (
 // oldLog is a log from testdata/oldlogs.txt, which explains the fields.
 type oldLog struct {
 	objects, retained int
-	bytes             int
+	filters, bytes    int
 	entries           []Entry
 	results           []string
 	hash              string
@@ -44,6 +44,8 @@ func readOldLogs(t *testing.T) map[string]*oldLog {
 			logs[value] = l
 		case "objects":
 			l.objects, err = strconv.Atoi(value)
+		case "filters":
+			l.filters, err = strconv.Atoi(value)
 		case "retained":
 			l.retained, err = strconv.Atoi(value)
 		case "bytes":
@@ -71,6 +73,10 @@ func (l *oldLog) start() state {
 	s, filler := newState(), &Object{Kind: "filler"}
 	for i := range uint32(l.objects) {
 		table.Put(&s.objects, binary.BigEndian.AppendUint32(groupKey(filler.Kind), i), filler)
+	}
+	filter := &Block{Target: Target{ToAccount: "filler"}, Terms: Terms{Kind: Drop, From: &Senders{}}}
+	for i := range uint32(l.filters) {
+		table.Put(&s.active, binary.BigEndian.AppendUint32(targetKey(filter.Target), i), filter)
 	}
 	s.freeze()
 	return s

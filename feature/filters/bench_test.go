@@ -19,7 +19,7 @@ import (
 
 // BenchmarkOneMore has the CPU time that a node needs to write and save one more filter, and one more VM of an account with 16 filters.
 func BenchmarkOneMore(b *testing.B) {
-	for _, size := range []struct{ filters, vms int }{{10, 10}, {983, 10}, {10, 10_000}} {
+	for _, size := range []struct{ filters, vms int }{{10, 10}, {fsm.MaxFilters - 17, 10}, {10, 10_000}} {
 		b.Run(fmt.Sprintf("filters=%d/vms=%d", size.filters, size.vms), func(b *testing.B) {
 			state, e, feed := fsmtest.New(b), newEnforcer(), follow.Feed{}
 			tables := nft.NewTables(nft.Options{NetNS: testnet.NewNamespace(b).FD})

@@ -86,7 +86,7 @@ func (e *enforcer) measureOf(s *restrict.State, b *fsm.Block) *measure {
 		PassTags: b.Incident != "",
 	}
 	if b.Target.AllVMs {
-		m.Exempt = exemptFrom(s, b)
+		m.Exempt, m.Terms.Spared = exemptFrom(s, b), s.View.SparedSenders(b)
 	}
 	return m
 }
