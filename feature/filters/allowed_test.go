@@ -80,3 +80,18 @@ func TestPacketsAgreeWithExplainUnderRandomFilters(t *testing.T) {
 		b.check(fmt.Sprint("step ", step), func(f *testnet.Flow) bool { return b.explain(f).Verdict == fsm.VerdictDrop })
 	}
 }
+
+func TestAnExemptSenderPassesTheFilterForAllVMsButNoCustomersOwn(t *testing.T) {
+	b := newBed(t)
+	b.masquerade()
+	b.putList("cn", networksOf(b.Outside, 5), nil)
+	b.block(fsm.Target{AllVMs: true}, fsm.Terms{From: &fsm.Senders{List: "cn"}})
+	b.block(fsm.Target{ToAccount: "bob"}, fsm.Terms{From: &fsm.Senders{List: "cn"}})
+	b.fleet.Apply(fsm.GrantExemption{
+		Subject: fsm.Target{Prefix: networksOf(b.Outside, 0)[0]}, From: fsm.Cause{On: fsm.Target{List: "cn"}},
+	})
+	b.round()
+	b.checkExplained("its IPv4 address", func(f *testnet.Flow) bool {
+		return b.fromOutsideTo(b.Innocent)(f) || f.V6 && b.fromOutsideTo(b.Blocked, b.Routed)(f)
+	})
+}

@@ -176,6 +176,9 @@ func TestSendersAreKeptFromOneCustomer(t *testing.T) {
 	b.Host.NS.ReloadRuleset()
 	b.fleet.Apply(fsm.DeclareVM{ID: "bridged", Owner: "bob"})
 	b.round()
+	b.checkExplained("after a wrong owner", b.fromOutsideTo(b.Blocked, b.Routed))
+	b.fleet.ApplyAsStaff(fsm.DeclareVM{ID: "bridged", Owner: "bob", NewCustomer: true})
+	b.round()
 	b.checkExplained("after a sale", b.fromOutsideTo(b.Routed))
 
 	b.fleet.Apply(fsm.LiftBlock{ID: second.ID})
