@@ -115,12 +115,14 @@ func (t *Table) count(ctx context.Context, name string) (map[string]enforce.Coun
 	counters := make(map[string]enforce.Counter)
 	for f, in := range tables {
 		set := in.Sets[name]
-		if in.Chains[name] != nil || t.current != nil && t.current.HasRegularChain(f, name) {
+		if set == nil && in.Exists {
 			chain, err := t.wire.ReadChain(ctx, f, t.opts.Table, name)
 			if err != nil {
 				return nil, err
 			}
-			counters[""] = counters[""].Plus(chain.Counter)
+			if len(chain.Rules) > 0 {
+				counters[""] = counters[""].Plus(chain.Counter)
+			}
 		}
 		if set == nil {
 			continue

@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/internal/testutil/wait"
@@ -83,4 +84,47 @@ func TestAVerdictMapIsKeptAsDeclared(t *testing.T) {
 		t.Error("another verdict was not found")
 	}
 	apply("two")
+}
+
+func TestALargeTableIsCheckedBesideItsChanges(t *testing.T) {
+	ns := newNetNS(t)
+	k := openTable(t, ns, "x")
+	declare := func(port int) table.Table {
+		large := table.Table{Family: table.Inet, Chains: []table.Chain{{Name: "changing", Rules: []string{fmt.Sprintf("tcp dport %d drop", port)}}}}
+		for i := range smallTable {
+			large.Chains = append(large.Chains, table.Chain{Name: fmt.Sprint("c", i), Rules: []string{"counter drop"}})
+		}
+		return large
+	}
+	apply := func(port int) {
+		t.Helper()
+		if err := k.Apply(t.Context(), declare(port)); err != nil {
+			t.Fatal(err)
+		}
+	}
+	check := func() error {
+		k.rest = time.Time{}
+		return k.Check(t.Context())
+	}
+	apply(1)
+	ns.Run("nft", "add table inet other")
+	for port := 2; port < 20; port++ {
+		if err := check(); err != nil {
+			t.Fatalf("our own change was taken for another program's: %v", err)
+		}
+		apply(port)
+	}
+
+	ns.Run("nft", "flush chain inet palisade_x c7")
+	wait.Until(t, "a check finds the empty chain", func() bool { return check() != nil })
+	apply(1)
+	if got := ns.Run("nft", "list chain inet palisade_x c7"); !strings.Contains(got, "drop") {
+		t.Errorf("after the repair, the kernel has %s", got)
+	}
+
+	k.rest = time.Now().Add(time.Hour)
+	ns.Run("nft", "flush ruleset")
+	if k.Check(t.Context()) == nil {
+		t.Error("a flush was not found during the pause")
+	}
 }

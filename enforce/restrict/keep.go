@@ -19,15 +19,12 @@ func (m *Measure[T]) identity() identity { return identity{m.VM, m.Account, m.Wh
 // merge returns the wanted measures, followed by those of the record that must stay although the state lacks them.
 func (r *Enforcer[T]) merge(wanted []Measure[T], c *Change, now time.Time) (all, kept []Measure[T]) {
 	saved, mayBeLost := r.record.Measures, lossTest(c.View)
-	before, replaced := make(map[identity]int, len(saved)), make([]bool, len(saved))
-	for i := range saved {
-		before[saved[i].identity()] = i
-	}
+	places, gone := alike(saved, wanted)
 	for i := range wanted {
 		m, old := &wanted[i], &Measure[T]{}
-		at, known := before[m.identity()]
+		known := places[i] >= 0
 		if known {
-			old, replaced[at] = &saved[at], true
+			old = &saved[places[i]]
 		}
 		m.Index, m.Since, m.text = old.Index, old.Since, nil
 		if !known || mayBeLost(old.Index) {
@@ -40,11 +37,12 @@ func (r *Enforcer[T]) merge(wanted []Measure[T], c *Change, now time.Time) (all,
 			m.text = old.text
 		}
 	}
-	for i, m := range saved {
-		sameBlock := func(w Measure[T]) bool {
-			return m.Block != "" && w.Block == m.Block && w.VM == m.VM && w.Account == m.Account
+	for _, i := range gone {
+		m := saved[i]
+		replaces := func(w Measure[T]) bool {
+			return w.VM == m.VM && w.Account == m.Account && (m.Block != "" && w.Block == m.Block || w.identity() == m.identity())
 		}
-		if replaced[i] || replaced[before[m.identity()]] || !r.mustStay(&saved[i], c, now) || slices.ContainsFunc(wanted, sameBlock) {
+		if !r.mustStay(&m, c, now) || slices.ContainsFunc(wanted, replaces) {
 			continue
 		}
 		if m.ForAllVMs() && m.What != "" { // a kept measure must spare VMs that are protected now
@@ -53,6 +51,35 @@ func (r *Enforcer[T]) merge(wanted []Measure[T], c *Change, now time.Time) (all,
 		kept = append(kept, m)
 	}
 	return append(wanted, kept...), kept
+}
+
+// alike returns for each wanted measure the place of a saved one with its identity, or -1, and the places of the other saved ones.
+func alike[T any](saved, wanted []Measure[T]) (places, others []int) {
+	places = make([]int, len(wanted))
+	first, savedEnd, wantedEnd := 0, len(saved), len(wanted) // most rounds change one place, so only the part between these needs a map
+	for ; first < min(savedEnd, wantedEnd) && saved[first].identity() == wanted[first].identity(); first++ {
+		places[first] = first
+	}
+	for first < min(savedEnd, wantedEnd) && saved[savedEnd-1].identity() == wanted[wantedEnd-1].identity() {
+		savedEnd, wantedEnd = savedEnd-1, wantedEnd-1
+		places[wantedEnd] = savedEnd
+	}
+	between, found := make(map[identity]int, savedEnd-first), map[identity]bool{}
+	for i := first; i < savedEnd; i++ {
+		between[saved[i].identity()] = i
+	}
+	for i := first; i < wantedEnd; i++ {
+		place, known := between[wanted[i].identity()]
+		if places[i], found[wanted[i].identity()] = place, known; !known {
+			places[i] = -1
+		}
+	}
+	for i := first; i < savedEnd; i++ {
+		if !found[saved[i].identity()] {
+			others = append(others, i)
+		}
+	}
+	return places, others
 }
 
 // savedLike reports whether a measure has the same JSON as another of its identity.

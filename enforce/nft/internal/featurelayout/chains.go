@@ -14,81 +14,109 @@ import (
 	"github.com/palisade/palisade/enforce/table"
 )
 
-// regularChains has the chains of a table that have no hook. They stay text until they are written or compared with the kernel's, so that a
-// change costs little however many others there are.
-type regularChains struct {
-	all    []table.Chain  // as declared, also the base chains
-	places map[string]int // of the regular ones in all
-}
+// Regular chains, which have no hook, stay text until they are written or compared with the kernel's. So a change costs little however many
+// others there are.
 
 func (d *Declaration) addChains(f nfnetlink.Family, chains []table.Chain) error {
-	regular, rules := regularChains{chains, make(map[string]int, len(chains))}, translator{}
-	for i, c := range chains {
-		d.rules += len(c.Rules)
-		if c.Hook == "" {
-			regular.places[c.Name] = i
-		} else if err := rules.add(d.Tables[f], f, c, i); err != nil {
+	d.chains[f] = chains
+	for i := range chains {
+		c := &chains[i]
+		if d.rules += len(c.Rules); c.Hook == "" {
+			continue
+		}
+		if err := (translator{}).add(d.Tables[f], f, c, i); err != nil {
 			return err
 		}
 	}
-	d.regular[f] = regular
 	return nil
-}
-
-// HasRegularChain reports whether the table of a family has a chain without a hook of this name.
-func (d *Declaration) HasRegularChain(f nfnetlink.Family, name string) bool {
-	_, found := d.regular[f].places[name]
-	return found
 }
 
 // Whole returns a copy whose Tables have all chains.
 func (d *Declaration) Whole() (*Declaration, error) {
-	return d.with(func(nfnetlink.Family, *table.Chain) bool { return true })
+	all := map[nfnetlink.Family][]int{}
+	for f, chains := range d.chains {
+		all[f] = placesFrom(0, len(chains))
+	}
+	return d.with(all)
 }
 
 // Narrow returns copies of two declarations whose Tables have the regular chains that WriteDifference must change. have may be a result of
 // Find.
 func Narrow(have, want *Declaration, anew bool) (from, to *Declaration, err error) {
-	if have.regular == nil || startsEmpty(have, want, anew) || have.turnsIntoBaseChain(want) || want.turnsIntoBaseChain(have) {
-		if from, err = have.Whole(); err == nil {
-			to, err = want.Whole()
-		}
-		return from, to, err
+	removed, added := map[nfnetlink.Family][]int{}, map[nfnetlink.Family][]int{}
+	for f, chains := range want.chains {
+		removed[f], added[f] = changedChains(have.chains[f], chains)
 	}
-	if from, err = have.with(want.lacks); err == nil {
-		to, err = want.with(have.lacks)
+	if from, err = have.with(removed); err == nil {
+		to, err = want.with(added)
+	}
+	if err == nil && startsEmpty(from, to, anew) {
+		to, err = want.Whole()
 	}
 	return from, to, err
 }
 
-// lacks reports whether there is no regular chain with the same name and rules.
-func (d *Declaration) lacks(f nfnetlink.Family, c *table.Chain) bool {
-	regular := d.regular[f]
-	i, found := regular.places[c.Name]
-	return !found || !slices.Equal(regular.all[i].Rules, c.Rules)
+// changedChains returns the places of the chains that the other list lacks, or has with other rules.
+func changedChains(before, after []table.Chain) (removed, added []int) {
+	same := func(i, j int) bool {
+		return before[i].Name == after[j].Name && slices.Equal(before[i].Rules, after[j].Rules)
+	}
+	for i, j := 0, 0; i < len(before) || j < len(after); {
+		if i < len(before) && j < len(after) && same(i, j) && before[i].Hook == after[j].Hook {
+			i, j = i+1, j+1
+			continue
+		}
+		gone, come := nextInCommon(before[i:], after[j:])
+		removed, added = append(removed, placesFrom(i, gone)...), append(added, placesFrom(j, come)...)
+		i, j = i+gone, j+come
+	}
+	// The rest is for chains that have only moved.
+	places, moved := make(map[string]int, len(removed)), map[int]bool{}
+	for _, i := range removed {
+		places[before[i].Name] = i
+	}
+	added = slices.DeleteFunc(added, func(j int) bool {
+		i, found := places[after[j].Name]
+		if !found || !same(i, j) || before[i].Hook != after[j].Hook {
+			return false
+		}
+		moved[i] = true
+		return true
+	})
+	return slices.DeleteFunc(removed, func(i int) bool { return moved[i] }), added
 }
 
-// turnsIntoBaseChain reports whether a regular chain has a hook in another declaration. Its tables must then be made anew.
-func (d *Declaration) turnsIntoBaseChain(other *Declaration) bool {
-	for f, t := range other.Tables {
-		for name := range t.Chains {
-			if d.HasRegularChain(f, name) {
-				return true
+// nextInCommon returns how many chains of two lists precede the next name that both have. It skips at least one chain, and all of them if
+// there is no such name nearby.
+func nextInCommon(a, b []table.Chain) (inA, inB int) {
+	const nearby = 32
+	for skipped := 1; skipped <= nearby; skipped++ {
+		for inA := range min(skipped+1, len(a)) {
+			if inB := skipped - inA; inB < len(b) && a[inA].Name == b[inB].Name {
+				return inA, inB
 			}
 		}
 	}
-	return false
+	return len(a), len(b)
 }
 
-// with returns a copy whose Tables also have some of the regular chains.
-func (d *Declaration) with(wanted func(nfnetlink.Family, *table.Chain) bool) (*Declaration, error) {
+func placesFrom(first, count int) []int {
+	places := make([]int, count)
+	for i := range places {
+		places[i] = first + i
+	}
+	return places
+}
+
+// with returns a copy whose Tables also have the regular chains at some places.
+func (d *Declaration) with(places map[nfnetlink.Family][]int) (*Declaration, error) {
 	next := new(*d)
 	next.Tables = d.Tables.Clone()
-	for f, regular := range d.regular {
+	for f, some := range places {
 		rules := translator{}
-		for i := range regular.all {
-			if c := &regular.all[i]; c.Hook == "" && wanted(f, c) {
-				if err := rules.add(next.Tables[f], f, *c, i); err != nil {
+		for _, i := range some {
+			if c := &d.chains[f][i]; c.Hook == "" {
+				if err := rules.add(next.Tables[f], f, c, i); err != nil {
 					return nil, err
 				}
 			}
@@ -101,7 +129,7 @@ func (d *Declaration) with(wanted func(nfnetlink.Family, *table.Chain) bool) (*D
 type translator map[string][]byte
 
 // add translates a chain, and adds it to a table.
-func (known translator) add(to *ruleset.Table, f nfnetlink.Family, c table.Chain, place int) error {
+func (known translator) add(to *ruleset.Table, f nfnetlink.Family, c *table.Chain, place int) error {
 	chain := &ruleset.Chain{Place: place}
 	if c.Hook != "" {
 		hook, valid := hookNumbers(f)[c.Hook]

@@ -22,16 +22,16 @@ type Declaration struct {
 	Tables   ruleset.Ruleset
 	Elements map[ruleset.NameIn]table.Elements // without the sets that rules fill (table.Set.Dynamic)
 	types    map[ruleset.NameIn]syntax.Type
-	gradual  []ruleset.NameIn // in the order of their declaration; see table.Set.Gradual
-	regular  map[nfnetlink.Family]regularChains
-	rules    int // in all chains
+	gradual  []ruleset.NameIn                   // in the order of their declaration; see table.Set.Gradual
+	chains   map[nfnetlink.Family][]table.Chain // as declared
+	rules    int                                // in all chains
 }
 
 // Declare translates tables into the driver's form, and returns an error if one is not valid. The rules of regular chains are
 // translated later, and only if they are needed.
 func Declare(list []table.Table) (*Declaration, error) {
 	d := &Declaration{Tables: ruleset.Ruleset{}, Elements: map[ruleset.NameIn]table.Elements{}, types: map[ruleset.NameIn]syntax.Type{},
-		regular: map[nfnetlink.Family]regularChains{}}
+		chains: map[nfnetlink.Family][]table.Chain{}}
 	for _, t := range list {
 		f, known := map[table.Family]nfnetlink.Family{table.Bridge: ruleset.Bridge, table.ARP: ruleset.ARP, table.Inet: ruleset.Inet,
 			table.Netdev: ruleset.Netdev}[t.Family]
