@@ -54,8 +54,11 @@ func (s *state) KeptBlocks(vm *VM) (kept []*Block) {
 	return byCreation(kept)
 }
 
-func (s *state) keptFrom(vm *VM, f *FormerOwner) []*Block {
-	kept := slices.DeleteFunc(slices.Concat(s.MovableFilters(vm.ID), s.heldBlocks(vm, f.Account)), func(b *Block) bool { return !f.lists(b) })
+func (s *state) keptFrom(vm *VM, f *FormerOwner) (kept []*Block) {
+	if len(f.Blocks) > 0 { // for a gone VM, this reads all blocks on addresses
+		kept = slices.Concat(s.MovableFilters(vm.ID), s.heldBlocks(vm, f.Account))
+		kept = slices.DeleteFunc(kept, func(b *Block) bool { return !f.lists(b) })
+	}
 	if f.Filtered {
 		kept = slices.AppendSeq(kept, s.OpenOn(Target{ToAccount: f.Account}))
 	}

@@ -181,7 +181,12 @@ func (s *ownerStory) check() {
 	}
 }
 
-func TestEverySequenceOfOwnersKeepsWhatStaffHaveNotEnded(t *testing.T) {
+func TestEverySequenceOfOwnersKeepsWhatStaffHaveNotEnded(t *testing.T) { playOwnerStories(t, 3) }
+
+func TestSlowEveryLongerSequenceOfOwners(t *testing.T) { playOwnerStories(t, 4) }
+
+func playOwnerStories(t *testing.T, length int) {
+	t.Helper()
 	events := []struct {
 		name string
 		do   func(*ownerStory)
@@ -212,7 +217,7 @@ func TestEverySequenceOfOwnersKeepsWhatStaffHaveNotEnded(t *testing.T) {
 			play(next, depth-1)
 		}
 	}
-	play(ownerStory{t: t, view: protectedDesk(t).View(), vm: "db", owner: "ann", lastOwner: "ann", customer: "ann"}, 4)
+	play(ownerStory{t: t, view: protectedDesk(t).View(), vm: "db", owner: "ann", lastOwner: "ann", customer: "ann"}, length)
 }
 
 func TestWhatAVMKeepsOfFormerOwners(t *testing.T) {

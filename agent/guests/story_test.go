@@ -76,6 +76,7 @@ func allStories(t truth, events []*storyEvent, length int) (all []story) {
 // sampleStories returns stories of two to four events, with random pauses.
 func sampleStories(w world, count int) (all []story) {
 	random, events := rand.New(rand.NewPCG(*storySeed, uint64(len(w.name)))), storyEvents()
+	events = slices.DeleteFunc(events, func(e *storyEvent) bool { return e.name == "wrong-owner" && !w.pools }) // only a platform names one
 	for range count {
 		var s story
 		for t, length := newTruth(w), 2+random.IntN(3); len(s) < length; {

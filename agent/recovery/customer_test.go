@@ -213,7 +213,8 @@ func TestARestoreKeepsTheKindOfAChangeOfOwner(t *testing.T) {
 func TestARestoreKeepsWhatAVMHasKeptOfFormerOwners(t *testing.T) {
 	address := netip.MustParsePrefix("192.0.2.9/32")
 	filter := func(target fsm.Target) fsm.Op {
-		return fsm.AddBlock{Target: target, Terms: fsm.Terms{From: &fsm.Senders{Prefixes: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}}}}
+		from := &fsm.Senders{Prefixes: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}}
+		return fsm.AddBlock{Target: target, Terms: fsm.Terms{From: from}}
 	}
 	order := func(client string) fsm.Op {
 		return fsm.DeclareVM{ID: "vm2", Owner: client, OwnerOnly: true, ByBilling: true}

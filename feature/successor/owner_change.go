@@ -63,7 +63,8 @@ func changedClient(view *fsm.View, vms iter.Seq[*fsm.VM]) string {
 			from = appendOnce(from, vm.ServiceMove.Seller)
 		}
 		if len(kept) > 0 {
-			found.Add(vm.ID, "VM %s went from %s to %s %s, and has kept %s", vm.ID, strings.Join(from, " and "), to, how, strings.Join(kept, ", "))
+			found.Add(vm.ID, "VM %s went from %s to %s %s, and has kept %s",
+				vm.ID, strings.Join(from, " and "), to, how, strings.Join(kept, ", "))
 		}
 	}
 	return found.String()

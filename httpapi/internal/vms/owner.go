@@ -31,7 +31,8 @@ func (s *Resource) checkPlatformOwner(ctx context.Context, v *fsm.View, op *fsm.
 	if named == nil || *named == "" {
 		return nil
 	}
-	return api.ProblemAt(wire.CodeConflict, wire.FieldError{Location: "body.owner", Message: "the platform names another one", Value: op.Owner},
+	field := wire.FieldError{Location: "body.owner", Message: "the platform names another one", Value: op.Owner}
+	return api.ProblemAt(wire.CodeConflict, field,
 		"the platform names %s as the owner of VM %s, and its next report would undo this; change the owner there, "+
 			"in the VM's pool, tag, project or metadata", *named, vm.ID)
 }

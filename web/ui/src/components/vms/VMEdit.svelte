@@ -70,7 +70,7 @@
   }
   async function save() {
     if (!asked) same = false;
-    if (asked || (owner === original.owner && !confirms) || !(await preview())) ondone(await edit.save(await changes(), (newest) => put<VM>(newest, false)));
+    if (asked || (owner === original.owner && !confirms) || !(await preview())) ondone(await edit.save({ ...(await changes()), ...(confirms ? { owner } : {}) }, (newest) => put<VM>(newest, false)));
   }
   async function attempt(action: () => Promise<unknown>) {
     busy = true;
