@@ -108,7 +108,8 @@ const twoListsAdvice = "a feed can't serve both, because it leaves addresses out
 // block whose target uses the list in this way already, so that a stored filter can be restored and edited.
 func (s *state) checkFeedUse(b *Block) *Error {
 	l, known := table.Get(&s.lists, []byte(b.List()))
-	if !known || !s.servesOneWay(l.Source) || b.Original != "" {
+	isNewCopy := b.Original != "" && b.ID == ""
+	if !known || !s.servesOneWay(l.Source) || isNewCopy {
 		return nil
 	}
 	use := s.UseOfList(l.Name)

@@ -61,7 +61,8 @@ func TestGuardsOfListsKnowTheirUse(t *testing.T) {
 		"both ways by an undo":             {ops{feed, allow, LiftBlock{ID: "b1"}, some, UndoUnblock{ID: "b1"}}, "block b2 drops"},
 		"one way after the other":          {ops{feed, allow, LiftBlock{ID: "b1"}, all}, ""},
 		"a stored use can be kept":         {ops{feed, some, copied, allow, feed}, ""},
-		"but does not spread to other VMs": {ops{feed, some, copied, allowList("shop", "cn")}, "block b1 drops"},
+		"a copy is checked like any other": {ops{feed, copied, LiftBlock{ID: "b1"}, some, UndoUnblock{ID: "b1"}}, "block b2 drops"},
+		"the use spreads to no other VM":   {ops{feed, some, copied, allowList("shop", "cn")}, "block b1 drops"},
 	} {
 		d := newDesk(t, Format)
 		settings := d.View().Settings()
