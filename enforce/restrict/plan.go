@@ -8,7 +8,7 @@ import (
 
 // plan brings the record up to date, as far as the state may be trusted, and returns what the kernel must contain.
 func (r *Enforcer[T]) plan(c *Change) (*outcome[T], error) {
-	next := &outcome[T]{plan: Plan[T]{Now: r.o.Now()}}
+	next := &outcome[T]{plan: Plan[T]{Now: r.o.Now(), Loading: r.loading}}
 	p, changed := &next.plan, r.record
 	s := &State{View: c.View, Local: &c.Local, withAddresses: r.def.BeforeNAT}
 	touched := r.roster.update(c.View, s.Local, r.extraVMs(s))

@@ -142,6 +142,8 @@ type Plan[T any] struct {
 	Guests   map[string]Guest // by id; empty without measures
 	// Booting says that no interface of a VM is known, so that their NICs are recognized by addresses.
 	Booting bool
+	// Loading says that the last round has left gradual sets unfinished.
+	Loading bool
 	// View is the state from which the measures follow. It is nil if they are the saved ones, because this node's state is older.
 	View  *fsm.View
 	Index uint64 // the log index at which measures or guests last changed

@@ -31,6 +31,7 @@ type Enforcer[T any] struct {
 	ahead    ahead
 	roster   roster
 	members  memberTracker
+	loading  bool // see Plan.Loading
 	expires  time.Time
 	timer    *time.Timer            // calls Options.Wake at expires
 	families map[table.Family]error // whether the kernel has the families that may be missing
@@ -250,6 +251,7 @@ func (r *Enforcer[T]) expireAt(t time.Time) {
 // write brings the kernel to a plan, and publishes the outcome once the tables were read back.
 func (r *Enforcer[T]) write(ctx context.Context, next *outcome[T]) error {
 	rules, err := r.apply(ctx, r.o.Kernel, &next.plan, marker(r.record.sum, r.origin))
+	r.loading = err != nil
 	if unfinished, ok := errors.AsType[*table.UnfinishedError](err); ok {
 		rules.await(unfinished.Sets, next.plan.Now)
 	} else if err != nil {

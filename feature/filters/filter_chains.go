@@ -14,6 +14,8 @@ import (
 type filter struct {
 	terms *terms
 	list  *list // from which the chains were made; nil without one
+	// former is the filter before an edit gave it another list. Its senders stay out until that list is loaded.
+	former *filter
 	sets  []table.Set
 	// hit names the chain for the packets of the senders that the filter is against. It is among hits, which all tables have always, so that
 	// their counters last.
@@ -28,9 +30,9 @@ type filter struct {
 	settles []string // accept what hit has let pass, so that no filter of a wider target gets it
 }
 
-func newFilter(m *measure, l *list) *filter {
+func newFilter(m *measure, l *list, former *filter) *filter {
 	t := m.Terms
-	f := &filter{terms: t, list: l, hit: restrict.DropChain(m.Block), tests: onPorts(t, "jump "+m.Block)}
+	f := &filter{terms: t, list: l, former: former, hit: restrict.DropChain(m.Block), tests: onPorts(t, "jump "+m.Block)}
 	f.hits = []table.Chain{{Name: f.hit, Rules: append(passing(t), "counter drop")}}
 	if len(t.Spared) > 0 {
 		spared := setsOf(m.Block+"_spared", t.Spared)
@@ -44,10 +46,33 @@ func newFilter(m *measure, l *list) *filter {
 	case t.Except:
 		test = append(named.rules("return", "goto "+f.hit), "goto "+f.hit)
 	default:
-		test = named.rules("goto "+f.hit, "return")
+		test = f.keepingOut(f.hit)
 	}
 	f.test = table.Chain{Name: m.Block, Rules: test}
 	return f
+}
+
+// next returns the filter for a measure of the same block. f may be nil. loading is that of the plan.
+func (f *filter) next(m *measure, l *list, loading bool) *filter {
+	switch {
+	case f == nil:
+		return newFilter(m, l, nil)
+	case l != nil && !m.Terms.Except && !f.terms.Except && m.Terms.List != f.terms.List:
+		return newFilter(m, l, f)
+	case f.terms == m.Terms && f.list == l && (f.former == nil || loading):
+		return f
+	case loading && !m.Terms.Except:
+		return newFilter(m, l, f.former)
+	}
+	return newFilter(m, l, nil)
+}
+
+// keepingOut returns the rules that go to a chain with the packets of the senders that the filter names.
+func (f *filter) keepingOut(chain string) (rules []string) {
+	for former := f.former; former != nil; former = former.former {
+		rules = append(rules, each(slices.Concat(former.senders().wide, former.senders().exact), "goto "+chain)...)
+	}
+	return append(rules, f.senders().rules("goto "+chain, "return")...)
 }
 
 func (f *filter) senders() *senders {

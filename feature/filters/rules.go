@@ -66,7 +66,7 @@ func (r *renderer) render(p *plan) restrict.Rules {
 		r.receivers = map[receiverID]*receiver{}
 	}
 	l := &layout{
-		renderer: r, plan: p, rules: restrict.Rules{Needs: map[string][]string{}},
+		renderer: r, plan: p, rules: restrict.Rules{Needs: map[string][]string{}, Open: map[string]string{}},
 		called: make([]table.Chain, 0, len(p.Measures)+1), used: make([]usedChain, 0, 2*len(p.Measures)),
 		ofVM: make(map[string][]*filter, len(p.Measures)), ofAccount: map[string][]*filter{}, chainOf: map[string]string{},
 	}
@@ -165,9 +165,7 @@ func (l *layout) addFilters() (entry []string) {
 		f := l.filters[m.Block] // a record of 0.11 has a measure for each VM of an account
 		if f == nil {
 			list := l.list(m.Terms.List, earlier.lists)
-			if f = earlier.filters[m.Block]; f == nil || f.terms != m.Terms || f.list != list {
-				f = newFilter(m, list)
-			}
+			f = earlier.filters[m.Block].next(m, list, l.plan.Loading)
 			l.filters[m.Block], l.called, l.Sets = f, append(l.called, f.hits...), append(l.Sets, f.sets...)
 			if list != nil {
 				needing[list] = append(needing[list], m.Block)
@@ -182,6 +180,7 @@ func (l *layout) addFilters() (entry []string) {
 			l.ofAllVMs, entry = append(l.ofAllVMs, forAllVMs{f, m.Exempt}), append(entry, l.addForAllVMs(m, f)...)
 		}
 	}
+	l.keepFormerLists()
 	for _, list := range l.lists {
 		for _, set := range list.sets {
 			l.rules.Needs[set.Name] = needing[list]
@@ -191,6 +190,19 @@ func (l *layout) addFilters() (entry []string) {
 		l.Sets = append(l.Sets, l.plan.InterfaceSets(&l.rules)...)
 	}
 	return entry
+}
+
+// keepFormerLists adds the lists that edited filters had before, and asks for the round that removes them.
+func (l *layout) keepFormerLists() {
+	for block, f := range l.filters {
+		for former := f.former; former != nil; former = former.former {
+			if name := former.terms.List; name != "" && l.lists[name] == nil {
+				l.lists[name], l.Sets = former.list, append(l.Sets, former.list.sets...)
+			}
+			l.rules.Open[block], l.rules.Delayed = "its list is still being loaded", true
+			l.rules.ExpireAt(l.plan.Now)
+		}
+	}
 }
 
 // list adds the sets of a list unless the table has them. It returns nil for the name "".
@@ -207,7 +219,7 @@ func (l *layout) list(name string, earlier map[string]*list) *list {
 func (l *layout) addForAllVMs(m *measure, f *filter) []string {
 	l.call(&f.test, &f.use, true) // for the packets that the node routes
 	anyVM, toVM := m.Block+"_all", m.Block+"_to_vm"
-	l.addChain(anyVM, f.senders().rules("goto "+toVM, "return"))
+	l.addChain(anyVM, f.keepingOut(toVM))
 	affected := l.plan.MatchesOf(l.plan.VMsOf(m)...)
 	l.nics = append(l.nics, affected...)
 	if l.plan.Booting { // the node's own interfaces can't be told from those of VMs yet
