@@ -74,7 +74,7 @@ func (t *memberTracker) accountsOf(view *fsm.View, id string) (accounts []string
 // updateMembers gives a record the members of its measures. For Status.Kept, it returns a measure for each that keeps an account.
 func (r *Enforcer[T]) updateMembers(next *record[T], c *Change) (kept []Measure[T]) {
 	t, changes, mayBeLost := &r.members, map[string]*Member{}, lossTest(c.View)
-	h := &host{State: &State{View: c.View}}
+	h := &host{State: &State{View: c.View, ofAnyVM: true}}
 	for _, id := range t.toRead(c.View, namedBy(next.Measures), next.Members) {
 		old := &Member{}
 		if i, found := findMember(next.Members, id); found {

@@ -210,7 +210,8 @@ func (h *host) matchesAtBoot(vm *fsm.VM, n fsm.NIC) (matches []NICMatch) {
 	if h.View.ExclusiveMAC(vm.ID, n) && (n.Tap == "" || !h.shared[n.Tap]) {
 		matches = append(matches, NICMatch{Key: ByMAC, Element: n.MAC.String(), Network: n.Network})
 	}
-	if n.Network != fsm.NetworkRouted && !onVenet(n) {
+	mayBeRouted := n.Network == "" && h.ofAnyVM // the state has no network for a stopped VM
+	if n.Network != fsm.NetworkRouted && !onVenet(n) && !mayBeRouted {
 		return matches
 	}
 	for _, p := range vm.OwnAddresses() {

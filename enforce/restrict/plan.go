@@ -10,7 +10,7 @@ import (
 func (r *Enforcer[T]) plan(c *Change) (*outcome[T], error) {
 	next := &outcome[T]{plan: Plan[T]{Now: r.o.Now(), Loading: r.loading}}
 	p, changed := &next.plan, r.record
-	s := &State{View: c.View, Local: &c.Local, withAddresses: r.def.BeforeNAT}
+	s := &State{View: c.View, Local: &c.Local, withAddresses: r.def.BeforeNAT, ofAnyVM: r.def.Precedes || r.def.ByReference}
 	touched := r.roster.update(c.View, s.Local, r.extraVMs(s))
 	r.roster.touched.All = !r.current(c) // the saved measures say nothing about the touched VMs
 	if r.current(c) {

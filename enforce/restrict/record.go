@@ -7,7 +7,9 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"time"
 
@@ -45,18 +47,43 @@ const (
 	hooked         // like booted, but Start has then added the interfaces of guests
 )
 
-// markerSet has one element, which says from which record the tables were written, and whether by Boot.
-const markerSet = "written_from"
+// markerSet says from which record the tables were written. One element has its checksum and an origin, and one its index and indexMark.
+const (
+	markerSet = "written_from"
+	indexMark = "0xffffffff"
+)
 
 func marker(sum uint32, by origin) string { return fmt.Sprintf("%#08x . %#08x", sum, int(by)) }
 
+func (r *record[T]) markers(by origin) []string {
+	return []string{marker(r.sum, by), fmt.Sprintf("%#08x . %s", r.shortIndex(), indexMark)}
+}
+
+func (r *record[T]) shortIndex() uint32 { return uint32(r.Index) } //nolint:gosec // only the distance between two counts
+
+// follows returns the origin of tables with these markers, if the record is at least as new as the one from which they were written.
+func (r *record[T]) follows(markers table.Elements) (by origin, follows bool) {
+	for element := range markers.All() {
+		var first, second uint32
+		if _, err := fmt.Sscanf(element, "%v . %v", &first, &second); err != nil {
+			return foreign, false
+		}
+		if strings.HasSuffix(element, indexMark) {
+			follows = r.shortIndex()-first < math.MaxInt32
+		} else {
+			by = origin(second)
+		}
+	}
+	return by, follows
+}
+
 // withMarker adds the marker to the table of the family inet.
-func withMarker(tables []table.Table, element string) []table.Table {
+func withMarker(tables []table.Table, elements []string) []table.Table {
 	i := slices.IndexFunc(tables, func(t table.Table) bool { return t.Family == table.Inet })
 	if i < 0 {
 		i, tables = len(tables), append(tables, table.Table{Family: table.Inet})
 	}
-	tables[i].Sets = append(slices.Clip(tables[i].Sets), table.Set{Name: markerSet, Type: "mark . mark", Elements: table.ElementsOf(element)})
+	tables[i].Sets = append(slices.Clip(tables[i].Sets), table.Set{Name: markerSet, Type: "mark . mark", Elements: table.ElementsOf(elements...)})
 	return tables
 }
 
@@ -86,7 +113,7 @@ func (r *Enforcer[T]) Boot(ctx context.Context, k Kernel, dir string) (measures 
 	guests := savedGuests(saved.Guests, &Change{}, true)
 	p := &Plan[T]{Measures: saved.Measures, Shared: saved.Shared, Members: saved.Members, Guests: guests, Booting: true, Index: saved.Index,
 		Now: time.Now()}
-	if err := r.applyAll(ctx, k, p, marker(saved.sum, booted)); err != nil {
+	if err := r.applyAll(ctx, k, p, saved.markers(booted)); err != nil {
 		return 0, errors.Join(unreadable, err)
 	}
 	for _, m := range p.Measures {
@@ -97,11 +124,11 @@ func (r *Enforcer[T]) Boot(ctx context.Context, k Kernel, dir string) (measures 
 	return measures, unreadable
 }
 
-// adopt reads the record, and finds out whether the kernel's tables were written from it.
-func (r *Enforcer[T]) adopt(ctx context.Context) error {
+// adopt reads the record, and finds out whether the kernel's tables were written from it. It returns their markers.
+func (r *Enforcer[T]) adopt(ctx context.Context) (table.Elements, error) {
 	sets, err := r.o.Kernel.Elements(ctx)
 	if err != nil {
-		return err
+		return table.Elements{}, err
 	}
 	if r.record, err = r.read(r.o.Dir); err != nil {
 		r.o.Log.Error("saved restrictions are damaged", "tables", r.def.Table, "err", err)
@@ -116,7 +143,7 @@ func (r *Enforcer[T]) adopt(ctx context.Context) error {
 			r.origin = by
 		}
 	}
-	return nil
+	return sets[markerSet], nil
 }
 
 // replaceRecord makes next the record, and has it saved if it differs. view is the state that it follows from, or nil.

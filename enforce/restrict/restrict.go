@@ -80,6 +80,7 @@ type State struct {
 	Elsewhere []*fsm.VM
 
 	withAddresses bool // for Guest.Addresses
+	ofAnyVM       bool // the restriction must recognize VMs that it has never seen running
 }
 
 // InForce returns the blocks on a target that are in force on this node.

@@ -3,6 +3,7 @@ package restrict
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 
 	"github.com/palisade/palisade/enforce"
@@ -14,8 +15,16 @@ import (
 // earlier VMs. If the restriction enforces blocks, they get the VM's saved ones. Start is used instead of Open, and needs no state.
 func (r *Enforcer[T]) Start(ctx context.Context, o Options, id string, nics []fsm.NIC) error {
 	r.o = o
-	if err := r.adopt(ctx); err != nil || r.origin == foreign || len(r.record.Measures) == 0 {
+	markers, err := r.adopt(ctx)
+	if err != nil || len(r.record.Measures) == 0 || r.origin == foreign && markers.Len() == 0 {
 		return err
+	}
+	if r.origin == foreign { // the agent has ended between a change of the record and that of the kernel
+		by, follows := r.record.follows(markers)
+		if !follows {
+			return errors.New("the saved restrictions are older than those in the kernel; start the agent")
+		}
+		r.origin = by
 	}
 	id = cmp.Or(guestWithFixedTap(r.record.Guests, nics), id)
 	c := &Change{Local: enforce.Local{NICs: enforce.MapOf(map[string][]fsm.NIC{id: nics})}}
@@ -38,7 +47,7 @@ func (r *Enforcer[T]) Start(ctx context.Context, o Options, id string, nics []fs
 	if r.origin == booted {
 		r.origin = hooked
 	}
-	if err := r.applyAll(ctx, o.Kernel, p, marker(r.record.sum, r.origin)); err != nil {
+	if err := r.applyAll(ctx, o.Kernel, p, r.record.markers(r.origin)); err != nil {
 		return err
 	}
 	return boot.WriteRestriction(o.Dir, r.def.Table, r.record.text)

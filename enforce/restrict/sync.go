@@ -178,7 +178,7 @@ func (r *Enforcer[T]) outdated(c *Change) bool {
 	if !slices.ContainsFunc(c.Events, func(e *fsm.Event) bool { return e.VM != nil || e.Node != nil }) {
 		return false
 	}
-	s := &State{View: c.View, Local: &c.Local}
+	s := &State{View: c.View, Local: &c.Local, ofAnyVM: r.def.Precedes}
 	if r.def.Outdated == nil {
 		return r.ahead.matchesChanged(s)
 	}
@@ -210,7 +210,7 @@ func guestHasMAC(view *fsm.View, mac fsm.MAC, guests map[string]Guest) bool {
 // round computes the tables anew, and writes what differs.
 func (r *Enforcer[T]) round(ctx context.Context, c *Change) error {
 	if r.origin == unread {
-		if err := r.adopt(ctx); err != nil {
+		if _, err := r.adopt(ctx); err != nil {
 			return err
 		}
 	}
@@ -250,7 +250,7 @@ func (r *Enforcer[T]) expireAt(t time.Time) {
 
 // write brings the kernel to a plan, and publishes the outcome once the tables were read back.
 func (r *Enforcer[T]) write(ctx context.Context, next *outcome[T]) error {
-	rules, err := r.apply(ctx, r.o.Kernel, &next.plan, marker(r.record.sum, r.origin))
+	rules, err := r.apply(ctx, r.o.Kernel, &next.plan, r.record.markers(r.origin))
 	r.loading = err != nil
 	if unfinished, ok := errors.AsType[*table.UnfinishedError](err); ok {
 		rules.await(unfinished.Sets, next.plan.Now)
@@ -280,9 +280,9 @@ func (r *Rules) await(sets []string, now time.Time) {
 }
 
 // applyAll is apply for callers without a next round: it also finishes the gradual sets.
-func (r *Enforcer[T]) applyAll(ctx context.Context, k Kernel, p *Plan[T], mark string) error {
+func (r *Enforcer[T]) applyAll(ctx context.Context, k Kernel, p *Plan[T], markers []string) error {
 	for {
-		_, err := r.apply(ctx, k, p, mark)
+		_, err := r.apply(ctx, k, p, markers)
 		if _, unfinished := errors.AsType[*table.UnfinishedError](err); !unfinished {
 			return err
 		}
@@ -290,7 +290,7 @@ func (r *Enforcer[T]) applyAll(ctx context.Context, k Kernel, p *Plan[T], mark s
 }
 
 // apply renders a plan, and writes those of its tables whose family the kernel has.
-func (r *Enforcer[T]) apply(ctx context.Context, k Kernel, p *Plan[T], mark string) (rules Rules, err error) {
+func (r *Enforcer[T]) apply(ctx context.Context, k Kernel, p *Plan[T], markers []string) (rules Rules, err error) {
 	if len(p.Measures) == 0 {
 		return rules, k.Apply(ctx)
 	}
@@ -309,7 +309,7 @@ func (r *Enforcer[T]) apply(ctx context.Context, k Kernel, p *Plan[T], mark stri
 			tables = append(tables, t)
 		}
 	}
-	return rules, k.Apply(ctx, withMarker(tables, mark)...)
+	return rules, k.Apply(ctx, withMarker(tables, markers)...)
 }
 
 // Check returns an error if another program has changed the tables. The next Sync repairs them.

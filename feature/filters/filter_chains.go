@@ -16,7 +16,7 @@ type filter struct {
 	list  *list // from which the chains were made; nil without one
 	// former is the filter before an edit gave it another list. Its senders stay out until that list is loaded.
 	former *filter
-	sets  []table.Set
+	sets   []table.Set
 	// hit names the chain for the packets of the senders that the filter is against. It is among hits, which all tables have always, so that
 	// their counters last.
 	hit  string

@@ -1,12 +1,15 @@
 package filters
 
 import (
+	"context"
 	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/palisade/palisade/enforce/boot"
+	"github.com/palisade/palisade/enforce/restrict"
+	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
@@ -68,4 +71,56 @@ func TestAnAccountsFilterIsSavedOnceAndNotForAllVMs(t *testing.T) {
 	if text := string(saved); err != nil || strings.Count(text, `"terms"`) != 1 || strings.Contains(text, `"measures"`) {
 		t.Errorf("the record is %s; error %v", saved, err)
 	}
+}
+
+// unwritable is a kernel that takes no change, as if the agent had ended before the transaction.
+type unwritable struct{ restrict.Kernel }
+
+func (unwritable) Apply(context.Context, ...table.Table) error { return context.Canceled }
+
+func TestTheHookWorksAfterTheAgentHasEndedWithinARound(t *testing.T) {
+	b := newBed(t)
+	b.block(fsm.Target{ToVM: "routed"}, fsm.Terms{From: sendersAt(b.Innocent)})
+	nics := b.nics["routed"]
+	delete(b.nics, "routed")
+	b.fleet.Apply(fsm.ObserveVM{ID: "routed", Node: "n1", Phase: fsm.PhaseRemoved, Epoch: 1})
+	b.round()
+	hook := b.options
+	hook.Now = time.Now
+	older, _, _ := boot.ReadRestriction(hook.Dir, "peers")
+
+	interrupted, options := newEnforcer(), b.options
+	options.Kernel = unwritable{options.Kernel}
+	featuretest.Open(t, interrupted.Enforcer, options)
+	b.fleet.Apply(fsm.AddBlock{Target: fsm.Target{ToVM: "bridged"}, Terms: fsm.Terms{From: sendersAt(b.Outside)}})
+	ended, end := context.WithCancel(t.Context())
+	failed := interrupted.Sync(ended, featuretest.Current(b.fleet.View(), b.nics))
+	end()
+	if err := interrupted.Save(ended); failed == nil || err != nil {
+		t.Fatalf("the round gives %v, and saving it %v", failed, err)
+	}
+	if err := newEnforcer().Start(t.Context(), hook, "routed", nics); err != nil {
+		t.Fatal(err)
+	}
+	closed := either(b.fromOutsideTo(b.Blocked), openOnlyTo(b.Routed, b.Host, b.Blocked, b.Outside))
+	b.check("the record is newer than the kernel", closed)
+
+	if err := boot.WriteRestriction(hook.Dir, "peers", older); err != nil {
+		t.Fatal(err)
+	}
+	if err := newEnforcer().Start(t.Context(), hook, "routed", nics); err == nil {
+		t.Error("an older record gives no error")
+	}
+	b.check("the record is older than the kernel", closed)
+}
+
+func TestAStoppedRoutedVMHasItsFiltersWhereverItStarts(t *testing.T) {
+	b := newBed(t)
+	nic := b.nics["routed"][0]
+	nic.Tap, nic.Network = "", ""
+	delete(b.nics, "routed")
+	b.fleet.Apply(fsm.ObserveVM{ID: "routed", NICs: []fsm.NIC{nic}, Node: "n2", Phase: fsm.PhaseRunning, Epoch: 2})
+	b.fleet.Apply(fsm.ObserveVM{ID: "routed", NICs: []fsm.NIC{nic}, Node: "n2", Phase: fsm.PhaseStopped, Epoch: 2})
+	b.block(fsm.Target{ToVM: "routed"}, fsm.Terms{From: sendersAt(b.Outside)})
+	b.check("before its node knows it", b.fromOutsideTo(b.Routed))
 }
