@@ -256,6 +256,9 @@ func countChanges(list []blocklayout.Change) map[nftset.Base]int {
 func (k *Kernel) record(p plan, index uint64) {
 	now := time.Now()
 	count := func(c blocklayout.Change, by int) {
+		if k.touched != nil {
+			k.touched[c.Element] = true
+		}
 		for _, f := range k.families {
 			if s := k.sets[nftset.ID{Family: f, Base: c.Base}]; s != nil && c.Base.In(f) {
 				s.Count += by

@@ -31,7 +31,7 @@ func restAfter(n int) time.Duration { return sweepRest * time.Duration(n) * elem
 
 // Check reports changes of our tables by other programs. If no other program has changed any rules since the last check, it returns at
 // once. Otherwise it compares tables, chains, rules, sets and the log index, which takes about a millisecond, and asks for every element,
-// which takes 4 us each. Other calls have their turn in between.
+// which takes 4 us each. Changes go on while it reads the rules, and have their turn between elements.
 //
 // After a complete check there is a pause (see restAfter). Until it is over, Check asks for no elements, or for a sample if there are more
 // than a thousand, a different one each time. With more than a thousand elements it never finds those that another program added. Check
@@ -82,37 +82,53 @@ type pending struct {
 
 // checkRules compares everything but the elements, and returns the elements that are still to be checked.
 func (k *Kernel) checkRules(ctx context.Context) (d Difference, l pending, err error) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if !k.adopted || k.want != nil {
-		return d, l, nil
-	}
-	if len(k.repaired) > 0 {
-		d.Problems, k.repaired = k.repaired, nil
-		return d, l, nil
-	}
-	if l.at, err = k.now(ctx); err != nil {
-		return d, l, fmt.Errorf("check the kernel: %w", k.failed(err))
-	}
-	n, resting := len(k.shadow), time.Now().Before(k.rest)
-	switch {
-	case k.verifiedAt.undisturbed(l.at):
-		return d, l, k.resize(ctx)
-	case n <= wholeCheck && !resting:
-		if d, err = k.verify(ctx); err == nil && d.None() {
-			k.verifiedAt = l.at
-		}
-		k.rest = time.Now().Add(restAfter(n))
+	k.checker.mu.Lock()
+	defer k.checker.mu.Unlock()
+	d, r, err := k.beginCheck(ctx)
+	if r == nil {
 		return d, l, err
 	}
-	d, err = k.compare(ctx, ruleset.OnlyMarker, k.compareRules)
-	if err != nil {
-		return Difference{}, l, fmt.Errorf("check the kernel: %w", k.failed(err))
-	}
-	if !d.None() {
+	same := k.readBesideChanges(ctx, r)
+	k.mu.Lock()
+	defer k.mu.Unlock()
+	k.touched = nil
+	switch {
+	case !k.adopted || k.want != nil:
 		return d, l, nil
+	case !same: // our own changes may be the reason, so only a reading without any counts
+		if d, err = k.compareAlone(ctx, r.whole); err != nil {
+			return d, l, err
+		}
 	}
-	switch l.all = !resting; {
+	if r.whole {
+		k.rest = time.Now().Add(restAfter(len(k.shadow)))
+	}
+	switch {
+	case !d.None():
+	case r.whole:
+		k.verifiedAt = r.at
+	default:
+		l = k.elementsToCheck(r.at)
+	}
+	return d, l, nil
+}
+
+// compareAlone compares the rules, and with whole the elements too. The caller holds mu.
+func (k *Kernel) compareAlone(ctx context.Context, whole bool) (Difference, error) {
+	if whole {
+		return k.verify(ctx)
+	}
+	d, err := k.compare(ctx, ruleset.OnlyMarker, k.compareRules)
+	if err != nil {
+		return Difference{}, fmt.Errorf("check the kernel: %w", k.failed(err))
+	}
+	return d, nil
+}
+
+// elementsToCheck returns all elements, or during the rest a sample or none. The caller holds mu.
+func (k *Kernel) elementsToCheck(at moment) pending {
+	l := pending{at: at, all: !time.Now().Before(k.rest)}
+	switch n := len(k.shadow); {
 	case l.all:
 		l.elements = slices.AppendSeq(make([]enforce.Element, 0, n), maps.Keys(k.shadow))
 	case n > wholeCheck:
@@ -122,7 +138,7 @@ func (k *Kernel) checkRules(ctx context.Context) (d Difference, l pending, err e
 			}
 		}
 	}
-	return d, l, nil
+	return l
 }
 
 // resize lets full sets grow, and deletes empty ones. After an error, a part of that may be in the kernel, so the next Apply or Check

@@ -28,8 +28,8 @@ var (
 	errNotKept = errors.New("this kernel does not store nftables rules as they are sent (Linux 5.10 or later is needed)")
 )
 
-// Kernel enforces blocks in one network namespace. Its methods are safe for concurrent use, and change elements one after the other. Only one
-// Kernel may work on a table.
+// Kernel enforces blocks in one network namespace. Its methods are safe for concurrent use, and change elements one after the other. Only
+// one Kernel may work on a table.
 type Kernel struct {
 	driver
 	adopted bool
@@ -52,6 +52,9 @@ type Kernel struct {
 	xdp      xdpPrograms
 
 	asker asker
+	// checker is the connection on which checks read. Its lock is taken before all others.
+	checker asker
+	touched map[enforce.Element]bool // the elements that were changed during a check's reading; nil without one
 }
 
 // Open connects to the kernel. It changes nothing. Call Adopt next; only Exists, Index, Missing, Firewalls and Flowtables may be called
@@ -63,18 +66,20 @@ func Open(o Options) (*Kernel, error) {
 	}
 	k.devices.hooks, k.devices.blocking = newHooks(k.opts, Device.hooked), true
 	k.xdp.NetNS, k.asker.opts = k.opts.NetNS, k.opts
-	k.xdp.find = k.xdp.Find
+	k.xdp.find, k.checker.opts = k.xdp.Find, k.opts
 	return k, nil
 }
 
 // Close closes the connection. The kernel keeps enforcing what it contains.
 func (k *Kernel) Close() error {
+	k.checker.mu.Lock()
+	defer k.checker.mu.Unlock()
 	k.deviceMu.Lock()
 	defer k.deviceMu.Unlock()
 	k.mu.Lock()
 	defer k.mu.Unlock()
 	k.adopted = false
-	return errors.Join(k.hangUp(), k.devices.close(), k.xdp.Close(), k.asker.close())
+	return errors.Join(k.hangUp(), k.devices.close(), k.xdp.Close(), k.asker.close(), k.checker.hangUp())
 }
 
 // Index reads the log index whose blocks the kernel enforces. It is 0 if there are no tables, or if their first change was never completed.
