@@ -31,7 +31,7 @@ type busyNode struct {
 
 type interval struct{ begin, end time.Time }
 
-// whileBusy times urgent blocks on a node with many running VMs, while it does each kind of heavy work. What one kind adds stays for the next.
+// whileBusy times urgent blocks on a node with many running VMs, during each kind of heavy work. What one kind adds stays for the next.
 func (b *bench) whileBusy(ctx context.Context) (err error) {
 	n := &busyNode{denseNode: b.newDenseNode(busyVMs)}
 	defer func() { err = errors.Join(err, n.tearDown(ctx)) }()

@@ -7,7 +7,6 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
-	"sync"
 	"syscall"
 	"time"
 
@@ -101,16 +100,11 @@ func (d *denseNode) stopVMs(context.Context) (err error) {
 	return errors.Join(err, d.closeTaps())
 }
 
-// closeTaps deletes each tap in a thread of its own, as the ends of that many QEMU processes would.
+// closeTaps deletes many taps at a time, as the ends of QEMU's processes do. A thread for each would delay this program's own requests.
 func (d *denseNode) closeTaps() error {
-	var closing sync.WaitGroup
-	errs := make([]error, len(d.taps))
-	for i, fd := range d.taps {
-		closing.Go(func() { errs[i] = unix.Close(fd) })
-	}
-	closing.Wait()
+	taps := d.taps
 	d.taps = nil
-	return errors.Join(errs...)
+	return inParallel(len(taps), func(i int) error { return unix.Close(taps[i]) })
 }
 
 func denseTap(vm int) string { return fmt.Sprint("dense", vm) }
