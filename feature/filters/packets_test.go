@@ -216,6 +216,33 @@ func TestALinkLocalSenderPassesOnlyTheBlocksThatNameIt(t *testing.T) {
 	b.check("the port is open only to others", func(f *testnet.Flow) bool { return f.From == b.Innocent && f.To == b.Blocked })
 }
 
+func TestAFilterForAllVMsFollowsTheExemptionsOfASender(t *testing.T) {
+	b := newBed(t)
+	list, visitor := &fsm.Senders{List: "cn"}, networksOf(b.Outside, 0)
+	b.putList(list.List, networksOf(b.Outside, 5), nil)
+	country := b.block(fsm.Target{AllVMs: true}, fsm.Terms{From: list})
+	b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{From: list})
+	all, own := b.fromOutsideTo(b.Blocked, b.Innocent, b.Routed), b.fromOutsideTo(b.Blocked)
+	ownOrIPv6 := func(f *testnet.Flow) bool { return own(f) || all(f) && f.V6 }
+	step := func(what string, op fsm.Op, closed func(*testnet.Flow) bool) {
+		t.Helper()
+		b.fleet.Apply(op)
+		b.round()
+		b.checkExplained(what, closed)
+	}
+	exempt := func(p netip.Prefix) fsm.Op {
+		return fsm.GrantExemption{Subject: fsm.Target{Prefix: p}, From: fsm.Cause{On: fsm.Target{List: list.List}}}
+	}
+	step("its neighbour is exempt", exempt(netip.PrefixFrom(b.Outside.V4.Next(), 32)), all)
+	step("its IPv4 address is exempt", exempt(visitor[0]), ownOrIPv6)
+	unblock := fsm.Unblock{ID: country.ID, Only: []fsm.Target{{Prefix: visitor[1]}}, Duration: time.Hour}
+	step("both are", unblock, own)
+	step("after an undo", fsm.UndoUnblock{ID: country.ID}, ownOrIPv6)
+	step("both again", unblock, own)
+	country, _ = b.fleet.View().Block(country.ID)
+	step("after its end", fsm.FireBlock{ID: country.ID, Revision: country.Revision, At: country.Due()}, ownOrIPv6)
+}
+
 func TestNeighbourDiscoveryAndTooBigPass(t *testing.T) {
 	b := newBed(t)
 	b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{{Protocol: 1}}, ExceptFrom: sendersAt(b.Routed)})
