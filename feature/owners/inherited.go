@@ -50,10 +50,9 @@ func findInherited(view *fsm.View, history *tenancy.History, blocks *addressBloc
 	found := map[string]bool{}
 	for _, changes := range history.All() {
 		current := &changes[len(changes)-1]
-		vm, known := view.VM(current.VM)
 		for _, address := range current.Addresses {
 			for _, b := range blocks.on(view, address) {
-				if known && vm.FormerOwnerOf(b) != "" { // vm_changed_client asks about it
+				if vm, known := view.VM(current.VM); known && vm.FormerOwnerOf(b) != "" { // vm_changed_client asks about it
 					continue
 				}
 				if earlier, ok := earlierHolder(view, history, b, current); ok && !b.Excepts(fsm.Target{Prefix: address}) {
