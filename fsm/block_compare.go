@@ -11,6 +11,8 @@ import (
 //
 // The answer holds whatever lists contain, now or later. It ignores the packets that keep a VM's link and address alive, such as ARP and
 // DHCP, so drop, reject and redirect cover each other.
+//
+// The allowed senders of several filters add up. So such a filter covers only one with the same senders, and only on the same target.
 func (t *Terms) Covers(other *Terms) bool {
 	a, b := t.traits(), other.traits()
 	switch {
@@ -20,8 +22,16 @@ func (t *Terms) Covers(other *Terms) bool {
 		return false
 	case a.byPorts && !b.byPorts, a.byPorts && !portsWithin(other.Ports, t.Ports):
 		return false
+	case a.byPorts && t.IsFilter() && slices.ContainsFunc(other.Ports, t.sparesAnswersTo):
+		return false
 	}
 	return t.coversRate(other) && t.coversSenders(other)
+}
+
+// sparesAnswersTo reports whether a filter with ports lets TCP answers pass to a port that another filter names singly.
+func (t *Terms) sparesAnswersTo(p PortRange) bool {
+	const tcp = 6
+	return p.Protocol == tcp && p.First == p.Last && p.First >= FirstReplyPort && !slices.Contains(t.Ports, p)
 }
 
 func (t *Terms) coversRate(other *Terms) bool {
@@ -46,11 +56,9 @@ func (t *Terms) coversSenders(other *Terms) bool {
 	case a == anySender:
 		return true
 	case a == namedSenders && b == namedSenders:
-		return other.Senders().within(t.Senders())
+		return other.Senders().Within(t.Senders())
 	case a == otherSenders && b == otherSenders:
-		return t.Senders().within(other.Senders())
-	case a == otherSenders && b == namedSenders:
-		return t.Senders().disjoint(other.Senders())
+		return t.Senders().Within(other.Senders()) && other.Senders().Within(t.Senders())
 	}
 	return false
 }
@@ -69,9 +77,9 @@ func (t *Terms) Overlaps(other *Terms) bool {
 	case a.senders == namedSenders && b.senders == namedSenders:
 		return !t.Senders().disjoint(other.Senders())
 	case a.senders == namedSenders && b.senders == otherSenders:
-		return !t.Senders().within(other.Senders())
+		return !t.Senders().Within(other.Senders())
 	case a.senders == otherSenders && b.senders == namedSenders:
-		return !other.Senders().within(t.Senders())
+		return !other.Senders().Within(t.Senders())
 	}
 	return true
 }
@@ -94,8 +102,27 @@ func portsOverlap(a, b []PortRange) bool {
 	return slices.ContainsFunc(a, func(p PortRange) bool { return slices.ContainsFunc(b, p.overlaps) })
 }
 
-// within reports whether each of the senders is certain to be among the outer ones.
-func (s *Senders) within(outer *Senders) bool {
+// SharedPorts returns the ports that two blocks both name. A block without ports names all of the other's.
+func (t *Terms) SharedPorts(other *Terms) (shared []PortRange) {
+	if len(t.Ports) == 0 || len(other.Ports) == 0 {
+		return slices.Concat(t.Ports, other.Ports)
+	}
+	for _, a := range t.Ports {
+		for _, b := range other.Ports {
+			switch {
+			case !a.overlaps(b):
+			case a.Last == 0:
+				shared = append(shared, b)
+			default:
+				shared = append(shared, PortRange{a.Protocol, max(a.First, b.First), min(a.Last, b.End())})
+			}
+		}
+	}
+	return sortedSet(shared, comparePorts)
+}
+
+// Within reports whether each of the senders is certain to be among the outer ones.
+func (s *Senders) Within(outer *Senders) bool {
 	return s.List == outer.List && !slices.ContainsFunc(s.Prefixes, func(p netip.Prefix) bool {
 		return !slices.ContainsFunc(outer.Prefixes, func(wide netip.Prefix) bool { return contains(wide, p) })
 	})

@@ -30,6 +30,11 @@ func (op PatchBlock) apply(a *applier) Result {
 		}
 		b.PublicNote = *op.PublicNote
 	}
+	if op.EditsFilter() {
+		if refused := a.editFilter(&b, op); refused != nil {
+			return Result{Err: refused}
+		}
+	}
 	if op.Force && b.Target.List != "" {
 		b.Forced = true
 	}

@@ -5,7 +5,8 @@ import (
 	"slices"
 )
 
-// Terms say what a block does to the packets of its target. They never change, and a copy of the block has the same ones.
+// Terms say what a block does to the packets of its target. Only the senders and ports of a filter can change. A copy of the block has
+// the same terms.
 //
 // Block and AddBlock embed them. Where one of these stores a term under another number, or at another position in the audit log, it has a
 // blank field with the tag "for". A new term needs a number that is free in both.

@@ -95,6 +95,11 @@ type PatchBlock struct {
 	// Grace makes StartsAt the end of an exemption from the block's cause. Otherwise the block still waits for the exemptions that it has.
 	Grace bool `pb:"90,since=13" audit:"grace"`
 	Force bool `pb:"130,since=16" audit:"force"` // sets Block.Forced, if the block is on a list
+	// From or ExceptFrom, whichever the filter has, replaces its senders. Ports replace its ports, and AllPorts removes them.
+	From       *Senders    `pb:"150,since=19" audit:"from"`
+	ExceptFrom *Senders    `pb:"151,since=19" audit:"except_from"`
+	Ports      []PortRange `pb:"152,since=19" audit:"ports"`
+	AllPorts   bool        `pb:"153,since=19" audit:"all_ports"`
 }
 
 // FireBlock starts or ends a block at its due time. Only the leader proposes it. It is refused if the block has another Revision

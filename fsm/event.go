@@ -86,7 +86,7 @@ type EventType string
 const (
 	EventBlockAdded     EventType = "block.added"   // active, or pending
 	EventBlockStarted   EventType = "block.started" // a pending block became active, or a lift was undone
-	EventBlockChanged   EventType = "block.changed" // its times, note, confirmation or exceptions
+	EventBlockChanged   EventType = "block.changed" // its times, note, confirmation, exceptions, senders or ports
 	EventBlockLifted    EventType = "block.lifted"  // or cancelled; or paused, if it is pending
 	EventBlockEnded     EventType = "block.ended"   // by itself
 	EventVMDeclared     EventType = "vm.declared"   // created or changed through the API

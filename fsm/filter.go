@@ -186,9 +186,12 @@ func (a *applier) checkSenders(b *Block) *Error {
 		if !known {
 			return &Error{CodeNotFound, field, "there is no list " + quote(name)}
 		}
-		if refused := first(a.checkFeedUse(b), a.roomForListedSenders(field, name, set)); refused != nil {
+		if refused := first(a.checkFeedUse(b), a.roomForListedSenders(field, name, set, b.ID)); refused != nil {
 			return refused
 		}
+	}
+	if stored, known := a.Block(b.ID); known && !stored.State.Over() { // an edit
+		return nil
 	}
 	return a.roomForFilter(b.Target)
 }
@@ -213,10 +216,11 @@ func (s *state) roomForFilter(t Target) *Error {
 }
 
 // roomForListedSenders refuses a list with this content as senders, if it does not fit beside the other lists that filters name.
-func (s *state) roomForListedSenders(field, name string, set PrefixSet) *Error {
+// edited is the id of a filter whose present list does not count, or "".
+func (s *state) roomForListedSenders(field, name string, set PrefixSet, edited string) *Error {
 	total, counted := set.n, map[string]bool{name: true}
 	for b := range s.Filters() {
-		if other := b.SenderList(); !counted[other] {
+		if other := b.SenderList(); !counted[other] && b.ID != edited {
 			content, _ := table.Get(&s.contents, []byte(other))
 			total, counted[other] = total+content.n, true
 		}
@@ -234,7 +238,7 @@ func (s *state) checkListedSenders(name string, set PrefixSet) *Error {
 	if !slices.ContainsFunc(s.BlocksUsingList(name), (*Block).IsFilter) {
 		return nil
 	}
-	return s.roomForListedSenders("prefixes", name, set)
+	return s.roomForListedSenders("prefixes", name, set, "")
 }
 
 // appliesToFilter is AppliesTo for a filter. No customer's exemption from a reason, from ports or from rate limits opens such a block.

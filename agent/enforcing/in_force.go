@@ -46,7 +46,7 @@ func (f *inForce) date(view *fsm.View, events []*fsm.Event, ours func(*fsm.Block
 		case fsm.EventBlockForgotten:
 			delete(f.since, ev.Block.ID)
 		case fsm.EventBlockChanged:
-			if ev.Block.Index == ev.Index { // of all changes, only those of exceptions reach the kernel
+			if ev.Block.Index == ev.Index { // of all changes, only those of exceptions and terms reach the kernel
 				f.since[ev.Block.ID] = receipt{Index: view.Index(), At: now}
 			}
 		default:
