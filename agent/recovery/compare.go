@@ -93,6 +93,11 @@ func (c *comparison) blocks() {
 		}
 		l := Loss{Block: b, Agreed: b.State == fsm.BlockPending}
 		switch protection := c.guardOn(b.Target.Prefix.Overlaps); {
+		case isEdited(c.to, b) && !c.backupIsStale:
+			continue
+		case isEdited(c.to, b): // beside its old version, it would not shut out a sender whom the edit has removed
+			l.What = describe(b) + "; its senders or ports were changed after the backup was made"
+			l.ops = append([]fsm.Op{fsm.LiftBlock{ID: b.ID}}, c.carryOver(b)...)
 		case !c.isRestored(b):
 			l.ops = c.carryOver(b)
 		case protection != "": // the restored state has the block, but does not enforce it on the protected part
@@ -109,6 +114,12 @@ func hasEnded(v *fsm.View, b *fsm.Block) bool {
 	o, known := v.Block(b.ID)
 	undone := known && b.Override != nil && b.Override.At.After(o.LiftedAt)
 	return known && !undone && o.State.Over() && o.Target == b.Target && o.CreatedAt.Equal(b.CreatedAt)
+}
+
+// isEdited reports whether the view has this very filter, open and with other senders or ports.
+func isEdited(v *fsm.View, b *fsm.Block) bool {
+	o, known := v.Block(b.ID)
+	return known && !o.State.Over() && o.CreatedAt.Equal(b.CreatedAt) && b.IsFilter() && o.IsFilter() && !fsm.SameTerms(o.Terms, b.Terms)
 }
 
 // isRestored reports whether the restored state has a block that stands in for b. A stricter one does not if it has been lifted since the

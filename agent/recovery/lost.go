@@ -88,6 +88,9 @@ func (l *LostChanges) Harm(view *fsm.View, now time.Time, where string) (harms [
 		switch {
 		case known && !current.State.Over():
 			harms = append(harms, b.harmOfOpen(current)...)
+			if b.IsFilter() && !b.State.Over() && !fsm.SameTerms(b.Terms, current.Terms) {
+				harms = append(harms, harm.OutdatedFilter(current, b.Block, "whose new senders or ports were "+lostInRecovery))
+			}
 		case b.State.Over():
 		case !known && !b.added: // the fleet had it, and has forgotten it after its end
 		case lifted[blockCause{b.Target, b.Reason}].After(b.CreatedAt): // somebody has decided since

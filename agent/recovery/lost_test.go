@@ -24,6 +24,7 @@ func TestHarmOfLostChanges(t *testing.T) {
 	exemptVM := fsm.GrantExemption{Subject: fsm.Target{VM: "web"}, From: exempt.From, EndsAt: *at(2)}
 	ban := fsm.AddBlock{Target: fsm.Target{Prefix: netip.MustParsePrefix("198.51.100.7/32")}, Reason: fsm.ReasonAttack, Note: "ban: ssh"}
 	lift := fsm.LiftBlock{ID: "b1"}
+	filter, edit := filterAndEdit()
 	type ops = []fsm.Op
 	for name, c := range map[string]struct {
 		common, lost, since ops
@@ -42,6 +43,8 @@ func TestHarmOfLostChanges(t *testing.T) {
 		"its id is given out again": {nil, ops{unpaid}, ops{mail}, "block add --account ann --reason unpaid"},
 		"a ban":                     {nil, ops{ban}, nil, ""},
 		"a note":                    {ops{planned}, ops{fsm.PatchBlock{ID: "b1", Note: new("x")}}, nil, ""},
+		"an edit of a filter":       {ops{filter}, ops{edit}, nil, "block edit b1 --port tcp/22 --except-from 198.51.100.0/25"},
+		"an edit, repeated":         {ops{filter}, ops{edit}, ops{edit}, ""},
 		"a later start": {ops{planned}, ops{fsm.PatchBlock{ID: "b1", StartsAt: at(2)}}, nil,
 			"unblock b1 --until 2030-01-01T02:00:00Z"},
 		"a new end": {ops{unpaid}, ops{fsm.PatchBlock{ID: "b1", EndsAt: at(2)}}, nil,

@@ -71,6 +71,14 @@ func MisdatedBlock(b *fsm.Block, why, flags string) Harm {
 	return h
 }
 
+// OutdatedFilter returns the harm that a filter lacks the senders and the ports of another version of it.
+func OutdatedFilter(b, wanted *fsm.Block, why string) Harm {
+	return Harm{
+		Target: b.Target.Receiver(), Text: "has filter " + b.ID + ", " + why, Outdated: &Outdated{ID: b.ID, Terms: b.Terms},
+		Command: EditFilter(wanted),
+	}
+}
+
 // MisdatedExemption returns the harm that an exemption lasts too long.
 func MisdatedExemption(e *fsm.Exemption, why, command string) Harm {
 	return Harm{

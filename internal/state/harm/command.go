@@ -53,6 +53,40 @@ func addBlock(b *fsm.Block, start, end time.Time) string {
 	return line + portFlags(b.Ports) + timeFlag("at", start) + timeFlag("until", end)
 }
 
+// AddFilter returns the command line that adds a filter like b, "" if "block add" can't.
+func AddFilter(b *fsm.Block) string {
+	if hasUnnamedProtocol(b.Ports) {
+		return ""
+	}
+	line := "palisade block add " + TargetArguments(b.Target.Receiver()) + filterFlags(b)
+	if b.NewOnly {
+		line += " --new-only"
+	}
+	if b.Reason != fsm.ReasonManual {
+		line += " --reason " + shellescape.Quote(b.Reason)
+	}
+	if b.State == fsm.BlockPending {
+		line += timeFlag("at", b.StartsAt)
+	}
+	return line + timeFlag("until", b.EndsAt)
+}
+
+// EditFilter returns the command line that gives a stored filter the senders and the ports of b, "" if "block edit" can't.
+func EditFilter(b *fsm.Block) string {
+	line := "palisade block edit " + b.ID + filterFlags(b)
+	switch {
+	case hasUnnamedProtocol(b.Ports):
+		return ""
+	case b.Shape() == fsm.ShapeKeepOut:
+		line += " --all-ports"
+	}
+	return line
+}
+
+func filterFlags(b *fsm.Block) string {
+	return portFlags(b.Ports) + senderFlags("from", b.From) + senderFlags("except-from", b.ExceptFrom)
+}
+
 func senderFlags(name string, senders *fsm.Senders) string {
 	if senders == nil {
 		return ""

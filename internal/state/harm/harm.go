@@ -26,6 +26,7 @@ type Harm struct {
 	Missing   *Missing   `json:"missing,omitempty"`   // a block that Target should have
 	Exemption *fsm.Cause `json:"exemption,omitempty"` // what Target should be exempt from
 	Misdated  *Misdated  `json:"misdated,omitempty"`  // a block or an exemption whose times are wrong
+	Outdated  *Outdated  `json:"outdated,omitempty"`  // a filter whose senders or ports are wrong
 	LostVM    bool       `json:"lost_vm,omitempty"`   // Target is a VM that runs on a retired node
 
 	// Until is when the harm ends anyway, for example with a customer's time to pay; zero for never.
@@ -49,6 +50,12 @@ type Misdated struct {
 	ID       string    `json:"id"`
 	StartsAt time.Time `json:"starts_at,omitzero"`
 	EndsAt   time.Time `json:"ends_at,omitzero"`
+}
+
+// Outdated has the id of a filter, and the terms that it should not have.
+type Outdated struct {
+	ID    string    `json:"id"`
+	Terms fsm.Terms `json:"terms"`
 }
 
 // id is the same on each node that finds the harm.

@@ -45,6 +45,9 @@ func (h Harm) Gone(view *fsm.View, now time.Time) bool {
 		})
 	case h.Misdated != nil:
 		return !h.Misdated.unchanged(view)
+	case h.Outdated != nil:
+		b, stored := view.Block(h.Outdated.ID)
+		return !stored || b.State.Over() || !fsm.SameTerms(b.Terms, h.Outdated.Terms)
 	case h.LostVM:
 		return !known || vm.State != fsm.VMLost
 	}
