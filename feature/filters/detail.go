@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
@@ -31,6 +32,9 @@ type peerBlock struct {
 	FormerOwner string      `json:"former_owner,omitempty" doc:"The account for which it was made, if the VM has left that without a person's confirmation"`
 	Applies     bool        `json:"applies" doc:"False if the block is on all VMs, and the VM is exempt or protected"`
 	NotInForce  string      `json:"not_in_force,omitempty" hide:"quotes" doc:"Why the packets pass although the block applies"`
+
+	ReplacedOn []wire.Port `json:"replaced_on,omitempty" nullable:"false" doc:"Of an account's filter: the ports for which the VM's own filters say who is allowed"`
+	AddsUpWith []string    `json:"adds_up_with,omitempty" nullable:"false" doc:"Ids of the other filters whose senders are allowed on some of its ports too"`
 }
 
 // detail returns nil if no open filter is on the VM, on its account or on all VMs.
@@ -45,6 +49,7 @@ func detail(ctx context.Context, f api.Fleet, vm *fsm.VM) *peerBlocks {
 		one := peerBlock{Block: b.ID, Target: api.WireTarget(b.Target), Reason: b.Reason, EndsAt: b.EndsAt, Applies: !view.SparedFrom(b, vm)}
 		one.Effect, one.What = api.EffectOf(b)
 		one.FormerOwner = vm.FormerOwnerOf(b)
+		one.ReplacedOn, one.AddsUpWith = api.WirePorts(api.ReplacedPorts(view, b, vm)), addsUpWith(view, b)
 		switch p, passive := view.Passive(vm.Node); {
 		case b.State == fsm.BlockPending:
 			one.StartsAt = b.StartsAt
@@ -57,6 +62,35 @@ func detail(ctx context.Context, f api.Fleet, vm *fsm.VM) *peerBlocks {
 		out.Blocks = append(out.Blocks, one)
 	}
 	return out
+}
+
+func addsUpWith(view *fsm.View, b *fsm.Block) (ids []string) {
+	if b.KeepsOutSenders() || !view.AllowedSendersAddUp() {
+		return nil
+	}
+	for other := range view.ActiveOn(b.Target) {
+		if other.ID != b.ID && !other.KeepsOutSenders() && len(other.SharedPorts(&b.Terms)) > 0 {
+			ids = append(ids, other.ID)
+		}
+	}
+	return ids
+}
+
+// remarks returns what a filter's line needs besides its effect and its times.
+func (b *peerBlock) remarks() (text string) {
+	if len(b.AddsUpWith) > 0 {
+		text += "; the senders of " + strings.Join(b.AddsUpWith, ", ") + " get in too"
+	}
+	if len(b.ReplacedOn) > 0 {
+		text += "; the VM's own filters replace it for " + strings.Join(api.Each(b.ReplacedOn, wire.Port.String), ", ")
+	}
+	if b.NotInForce != "" {
+		text += "; NOT in force: " + b.NotInForce
+	}
+	if strings.HasSuffix(b.What, " more") {
+		text += "; all of it: palisade block show " + b.Block
+	}
+	return text
 }
 
 func describe(document json.RawMessage, date func(time.Time) string) (facts []feature.Fact) {
@@ -80,10 +114,7 @@ func describe(document json.RawMessage, date func(time.Time) string) (facts []fe
 		if b.Applies && !b.EndsAt.IsZero() {
 			text += ", until " + date(b.EndsAt)
 		}
-		if b.NotInForce != "" {
-			text += "; NOT in force: " + b.NotInForce
-		}
-		facts = append(facts, feature.Fact{Name: "incoming", Text: text})
+		facts = append(facts, feature.Fact{Name: "incoming", Text: text + b.remarks()})
 	}
 	return facts
 }

@@ -17,7 +17,7 @@ type output = feature.Output[wire.Upgrade]
 func show(v *fsm.View) *output {
 	u := api.UpgradeOf(v)
 	if u.State != wire.UpgradeFinal {
-		u.Lost = lost(v)
+		u.Lost, u.Changes = lost(v), changes(v)
 	}
 	return &output{Body: u}
 }

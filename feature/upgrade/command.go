@@ -57,5 +57,8 @@ func printState(t console.Terminal, u *wire.Upgrade) error {
 	if len(u.Lost) > 0 {
 		text += "The earlier version does not know these, so going back would stop them:\n  " + strings.Join(u.Lost, "\n  ") + "\n"
 	}
+	if len(u.Changes) > 0 {
+		text += "When the upgrade is final, these change:\n  " + strings.Join(u.Changes, "\n  ") + "\n"
+	}
 	return t.PrintText(text)
 }

@@ -112,12 +112,8 @@ func AddOp(c *Caller, b *wire.BlockRequest) (op fsm.AddBlock, p *wire.Problem) {
 		}
 		op.Rate = fsm.Rate{Bits: b.Rate.BitsPerSecond, Packets: b.Rate.PacketsPerSecond}
 	}
-	for i, port := range b.Ports {
-		r, err := ParsePort(port)
-		if err != nil {
-			return op, RefuseField("body.ports["+strconv.Itoa(i)+"]", port.String(), "%s", err)
-		}
-		op.Ports = append(op.Ports, r)
+	if op.Ports, p = parsePorts(b.Ports); p != nil {
+		return op, p
 	}
 	if b.RedirectTo != "" {
 		to, err := netip.ParseAddrPort(b.RedirectTo)
@@ -166,6 +162,17 @@ func RefuseDuration(location, text string, cause error) *wire.Problem {
 		return RefuseField(location, text, "ends in the past; choose a later end")
 	}
 	return RefuseField(location, text, "%s", cause)
+}
+
+func parsePorts(ports []wire.Port) (ranges []fsm.PortRange, _ *wire.Problem) {
+	for i, port := range ports {
+		r, err := ParsePort(port)
+		if err != nil {
+			return nil, RefuseField("body.ports["+strconv.Itoa(i)+"]", port.String(), "%s", err)
+		}
+		ranges = append(ranges, r)
+	}
+	return ranges, nil
 }
 
 // ParsePort converts a port or a range of a request.

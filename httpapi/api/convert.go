@@ -40,7 +40,7 @@ func PrefixText(p netip.Prefix) string {
 // WireTerms converts the terms of a block for the API.
 func WireTerms(t fsm.Terms) wire.Terms {
 	out := wire.Terms{
-		Kind: string(t.Kind), Direction: string(t.Direction), Ports: Each(t.Ports, wirePort), PublicOnly: t.PublicOnly, NewOnly: t.NewOnly,
+		Kind: string(t.Kind), Direction: string(t.Direction), Ports: WirePorts(t.Ports), PublicOnly: t.PublicOnly, NewOnly: t.NewOnly,
 		From: wireSenders(t.From), ExceptFrom: wireSenders(t.ExceptFrom),
 	}
 	if t.Rate != (fsm.Rate{}) {
@@ -51,6 +51,9 @@ func WireTerms(t fsm.Terms) wire.Terms {
 	}
 	return out
 }
+
+// WirePorts converts ports for the API.
+func WirePorts(ports []fsm.PortRange) []wire.Port { return Each(ports, wirePort) }
 
 // WireBlock converts a block for the API. It takes the name of the VM from the view.
 func WireBlock(v *fsm.View, b *fsm.Block) wire.Block {

@@ -207,7 +207,8 @@ func allowShortPorts(schemas huma.Registry) {
 	short.PrecomputeMessages()
 	for name, schema := range schemas.Map() {
 		ports := schema.Properties["ports"]
-		if ports != nil && strings.HasSuffix(name, "Request") && (ports.Items == nil || ports.Items.OneOf == nil) {
+		isRequest := strings.HasSuffix(name, "Request") || strings.HasSuffix(name, "Patch")
+		if ports != nil && isRequest && (ports.Items == nil || ports.Items.OneOf == nil) {
 			ports.Items = &huma.Schema{OneOf: []*huma.Schema{short, ports.Items}}
 		}
 	}

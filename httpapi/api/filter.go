@@ -1,6 +1,7 @@
 package api
 
 import (
+	"slices"
 	"strconv"
 
 	"github.com/palisade/palisade/fsm"
@@ -37,6 +38,48 @@ func parseSenders(field string, senders *wire.Peers) (*fsm.Senders, *wire.Proble
 		out.Prefixes = append(out.Prefixes, p)
 	}
 	return out, nil
+}
+
+// EditFilter adds the senders, the ports and the force of a request to an op.
+func EditFilter(c *Caller, b *wire.BlockPatch, op *fsm.PatchBlock) (p *wire.Problem) {
+	if op.From, p = parseSenders("from", b.From); p != nil {
+		return p
+	}
+	if op.ExceptFrom, p = parseSenders("except_from", b.ExceptFrom); p != nil {
+		return p
+	}
+	if b.Ports != nil {
+		if op.Ports, p = parsePorts(*b.Ports); p != nil {
+			return p
+		}
+		op.AllPorts = len(op.Ports) == 0
+	}
+	op.Force = b.Force
+	switch {
+	case b.Force && !op.EditsFilter():
+		return RefuseField("body.force", true, "is only for new senders or ports of a filter")
+	case b.Force && !Allows(c.Scope, fsm.ScopeAdmin):
+		return TooNarrow(c, "force", Covering(fsm.ScopeAdmin))
+	}
+	return nil
+}
+
+// ReplacedPorts returns the ports on which a filter that allows senders does not apply to a VM, because narrower filters replace it.
+func ReplacedPorts(v *fsm.View, b *fsm.Block, vm *fsm.VM) (ports []fsm.PortRange) {
+	if b.Shape() != fsm.ShapeAllowOnly || !v.AllowedSendersAddUp() {
+		return nil
+	}
+	targets := fsm.FilterTargets(vm)
+	for _, t := range targets[:max(slices.Index(targets, b.Target), 0)] {
+		for own := range v.ActiveOn(t) {
+			for _, p := range own.SharedPorts(&b.Terms) {
+				if !own.KeepsOutSenders() && !slices.Contains(ports, p) {
+					ports = append(ports, p)
+				}
+			}
+		}
+	}
+	return ports
 }
 
 func wireSenders(senders *fsm.Senders) *wire.Peers {

@@ -59,6 +59,11 @@ func (p *MistakeCheck) blockRefusal(add fsm.AddBlock) *fsm.Error {
 	if refused := p.hitsSeveral(add); refused != nil {
 		return refused
 	}
+	if !add.Force && add.ConfirmWithin == 0 {
+		if refused := p.shutsOut(add, "confirm_within, and confirm it in that time, or force"); refused != nil {
+			return refused
+		}
+	}
 	return p.exceedsRate(add)
 }
 
@@ -71,7 +76,10 @@ func (p *MistakeCheck) Refusal(op fsm.Op, force bool, fields func() Fields) *wir
 		return problem
 	}
 	if patch, patches := op.(fsm.PatchBlock); patches {
-		return p.confirmationRefusal(patch)
+		if problem := p.confirmationRefusal(patch); problem != nil {
+			return problem
+		}
+		refused = p.editRefusal(patch)
 	}
 	if undo, undoes := op.(fsm.UndoUnblock); undoes {
 		if problem := p.undoExceedsRate(undo); problem != nil {

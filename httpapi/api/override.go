@@ -49,6 +49,9 @@ func (p *MistakeCheck) Overridden(op fsm.Op, force bool) []string {
 	if add, _ := op.(fsm.AddBlock); add.Force || add.ConfirmWithin > 0 {
 		return p.objections(add)
 	}
+	if patch, _ := op.(fsm.PatchBlock); patch.Force {
+		return p.lockoutObjections(patch)
+	}
 	if !force || !canWiden(op) {
 		return nil
 	}
@@ -83,7 +86,7 @@ func (p *MistakeCheck) objections(add fsm.AddBlock) (reasons []string) {
 			reasons = append(reasons, refused.Detail)
 		}
 	}
-	reasons = append(reasons, p.tooWide(fsm.AddBlock{Target: target, Terms: add.Terms})...)
+	reasons = slices.Concat(reasons, p.tooWide(fsm.AddBlock{Target: target, Terms: add.Terms}), p.lockoutObjections(add))
 	for range p.view.Exemptions() {
 		add.Force, add.ConfirmWithin = false, time.Minute // passes the limits, but no exemption
 		if res, _ := p.view.Try(fsm.Command{Actor: p.caller.Actor, Time: p.now, Op: add}); res.Err != nil && res.Err.Code == fsm.CodeNotYet {

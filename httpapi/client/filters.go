@@ -17,6 +17,7 @@ type BlockFilter struct {
 	Account, List string
 	// ToVM and ToAccount select filters.
 	ToVM, ToAccount string
+	ToVMsOf         string // an account; selects the filters of its single VMs
 	Reason          string
 	Actor           string
 	Kind            string
@@ -32,6 +33,7 @@ func (c *Client) Blocks(ctx context.Context, f BlockFilter) iter.Seq2[Block, err
 	q := targetQuery(Target{VM: f.VM, Prefix: f.Prefix, Account: f.Account, List: f.List})
 	set(q, "to_vm", f.ToVM)
 	set(q, "to_account", f.ToAccount)
+	set(q, "to_vms_of", f.ToVMsOf)
 	set(q, "reason", f.Reason)
 	set(q, "actor", f.Actor)
 	set(q, "ban", f.Ban)

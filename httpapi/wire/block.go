@@ -84,6 +84,12 @@ type BlockPatch struct {
 	Note       Optional[string]    `json:"note,omitzero" maxLength:"4096" doc:"null clears it"`
 	PublicNote Optional[string]    `json:"public_note,omitzero" maxLength:"4096" doc:"null clears it"`
 	Confirm    bool                `json:"confirm,omitempty" doc:"true: confirm the block, so that it stays"`
+
+	// The next four are only for a filter of a VM or an account. Ports is a pointer, because an empty list differs from none.
+	From       *Peers  `json:"from,omitempty" doc:"For a filter with from: replaces all its senders"`
+	ExceptFrom *Peers  `json:"except_from,omitempty" doc:"For a filter with except_from: replaces all its senders"`
+	Ports      *[]Port `json:"ports,omitempty" nullable:"false" maxItems:"16" doc:"For a filter: replaces all its ports. Empty, for a filter with from: all packets"`
+	Force      bool    `json:"force,omitempty" doc:"Allows new senders or ports that shut out a sender whom another filter allows; needs the role admin"`
 }
 
 // Optional is a field of a merge patch: absent, null (the zero Value), or a value.

@@ -76,7 +76,7 @@ var portForm = regexp.MustCompile(PortPattern)
 func services() map[string]string {
 	return map[string]string{
 		"ftp": "21", "ssh": "22", "telnet": "23", "smtp": "25", "http": "80", "pop3": "110", "imap": "143", "https": "443", "smtps": "465",
-		"submission": "587", "imaps": "993", "pop3s": "995", "mysql": "3306", "rdp": "3389",
+		"submission": "587", "imaps": "993", "pop3s": "995", "mysql": "3306", "rdp": "3389", "dns": "53",
 	}
 }
 

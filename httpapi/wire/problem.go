@@ -75,6 +75,10 @@ type Facts struct {
 	Accounts      int       `json:"accounts,omitempty" doc:"too_many: the caller has blocked so many accounts within an hour, and may block no more"`
 	Voters        int       `json:"voters,omitempty" doc:"no_quorum, of a login: how many nodes have a vote"`
 	VotersAlive   int       `json:"voters_alive,omitempty" doc:"How many of them this node reaches"`
+	// Filter, Sender and Command are about a filter that would shut out a sender whom another one allows.
+	Filter  string `json:"filter,omitempty" doc:"too_many: the id of a filter whose allowed senders would be shut out"`
+	Sender  string `json:"sender,omitempty" doc:"The first of these senders"`
+	Command string `json:"command,omitempty" doc:"The command line that keeps them in, if there is one"`
 }
 
 // Error returns the detail.

@@ -14,6 +14,7 @@ type Upgrade struct {
 	Behind  []string  `json:"behind" nullable:"false" doc:"The nodes that have an older version"`
 	FinalAt time.Time `json:"final_at,omitzero" doc:"When the upgrade becomes final by itself; left out if it does not, or while nodes have an older version"`
 	Lost    []string  `json:"lost,omitempty" doc:"What would stop working if the nodes went back. Only in the responses of /v1/upgrade"`
+	Changes []string  `json:"changes,omitempty" doc:"What works differently once the upgrade is final. Only in the responses of /v1/upgrade"`
 	UpgradeTimer
 }
 

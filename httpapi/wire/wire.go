@@ -99,6 +99,8 @@ type Block struct {
 	GraceUntil   time.Time        `json:"grace_until,omitzero" doc:"Until then, neither billing nor a policy can block the target again for this reason"`
 	Exceptions   []BlockException `json:"exceptions,omitempty" nullable:"false" doc:"The parts of the target that are not blocked"`
 	OverriddenAt time.Time        `json:"overridden_at,omitzero" doc:"When its grace period or its exceptions last changed, or an unblock was undone"`
+	// Advice is only in answers to writes.
+	Advice []Advice `json:"advice,omitempty" nullable:"false" doc:"In responses to writes: what a filter, or a block of ports, does and the caller may not expect"`
 	// These five are only in answers to writes.
 	FreedVMs    *int         `json:"freed_vms,omitempty" doc:"In the response to a lift or an unblock of a block on all VMs: how many it frees"`
 	Unblock     *Unblocking  `json:"unblock,omitempty" doc:"In the response to an unblock: what it does"`

@@ -164,6 +164,7 @@ var folders = []folder{
 	{"internal/state/retention", state, "decides when a missing VM counts as deleted, and when it is archived"},
 	{"internal/state/sealed", state, "encrypts secrets in the state"},
 	{"internal/state/sharedconfig", state, "config keys that must be equal on all nodes"},
+	{"internal/state/shutout", state, "finds the senders that one filter allows and another one shuts out"},
 	{"internal/state/syncstate", state, "what the fleet remembers of each caller's `block sync`"},
 	{"internal/state/tenancy", state, "the types for the history of VMs' names, accounts and addresses"},
 	{"internal/state/vmdevice", state, "what a VM's devices other than NICs mean for blocks"},

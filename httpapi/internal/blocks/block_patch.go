@@ -7,7 +7,7 @@ import (
 )
 
 // patchOp converts a merge patch to an op.
-func patchOp(id string, revision uint64, b *wire.BlockPatch) (fsm.PatchBlock, *wire.Problem) {
+func patchOp(c *api.Caller, id string, revision uint64, b *wire.BlockPatch) (fsm.PatchBlock, *wire.Problem) {
 	op := fsm.PatchBlock{ID: id, IfRevision: revision, Confirm: b.Confirm}
 	if b.StartsAt.Set {
 		op.StartsAt = &b.StartsAt.Value
@@ -27,8 +27,12 @@ func patchOp(id string, revision uint64, b *wire.BlockPatch) (fsm.PatchBlock, *w
 	if p := api.CheckTime("body.ends_at", b.EndsAt.Value); p != nil {
 		return op, p
 	}
-	if op.StartsAt == nil && op.EndsAt == nil && op.Note == nil && op.PublicNote == nil && !op.Confirm {
-		return op, api.RefuseField("body", nil, "nothing to change: give starts_at, ends_at, note, public_note or confirm")
+	if p := api.EditFilter(c, b, &op); p != nil {
+		return op, p
+	}
+	if op.StartsAt == nil && op.EndsAt == nil && op.Note == nil && op.PublicNote == nil && !op.Confirm && !op.EditsFilter() {
+		return op, api.RefuseField("body", nil, "nothing to change: give starts_at, ends_at, note, public_note or confirm; "+
+			"or for a filter from, except_from or ports")
 	}
 	return op, nil
 }
@@ -41,5 +45,8 @@ func patchFields(id string, b *wire.BlockPatch) api.Fields {
 		"ends_at":     api.At("body.ends_at", b.EndsAt.Value),
 		"note":        api.At("body.note", nil),
 		"public_note": api.At("body.public_note", nil),
+		"from":        api.At("body.from", nil),
+		"except_from": api.At("body.except_from", nil),
+		"ports":       api.At("body.ports", nil),
 	}
 }

@@ -71,7 +71,7 @@ func (s *Resource) patchBlock(ctx context.Context, in *patchBlockInput) (*blockO
 			wire.FieldError{Location: "header.If-Match", Message: `is missing; for example "17", with its quotes`},
 			"header.If-Match: is missing; send the ETag of the block as you read it, so that nobody else's change is lost")
 	}
-	op, p := patchOp(in.ID, rev, &in.Body)
+	op, p := patchOp(api.CallerOf(ctx), in.ID, rev, &in.Body)
 	if p != nil {
 		return nil, p
 	}
@@ -175,6 +175,7 @@ func (s *Resource) written(ctx context.Context, res fsm.Result, blocks []*fsm.Bl
 		for _, b := range some {
 			w := api.WireBlock(now, b)
 			s.warningOf(now, b).addTo(&w)
+			w.Advice = adviceOn(now, b)
 			switch {
 			case wait == 0:
 				s.Tracker.Receipts(&w, b, s.Tracker.Unasked())

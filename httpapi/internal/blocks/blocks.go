@@ -1,6 +1,7 @@
 package blocks
 
 import (
+	"cmp"
 	"context"
 	"iter"
 	"slices"
@@ -21,6 +22,7 @@ type ListBlocksInput struct {
 	TargetInput
 	ToVM      string `query:"to_vm" maxLength:"255" doc:"Filters on the traffic to this VM, by id or unique name"`
 	ToAccount string `query:"to_account" maxLength:"255" doc:"Filters on the traffic to this account"`
+	ToVMsOf   string `query:"to_vms_of" maxLength:"255" doc:"Filters on the traffic to single VMs of this account"`
 	AllVMs    bool   `query:"all_vms" doc:"true: blocks on all VMs"`
 
 	Reason string `query:"reason" maxLength:"64"`
@@ -172,8 +174,20 @@ func (in *ListBlocksInput) count(v *fsm.View) (n int, counted bool) {
 // candidates iterates over the blocks that the filters may select, in the order of the answer, after the given id ("" for all).
 func (in *ListBlocksInput) candidates(v *fsm.View, target fsm.Target, after string) iter.Seq[*fsm.Block] {
 	desc := in.Order == "desc"
-	if open := in.State == string(fsm.BlockActive) || in.State == string(fsm.BlockPending); open && target != (fsm.Target{}) {
+	open := in.State == string(fsm.BlockActive) || in.State == string(fsm.BlockPending)
+	if open && target != (fsm.Target{}) {
 		on := slices.Collect(v.OpenOn(target)) // within each state, in the order of creation
+		if desc {
+			slices.Reverse(on)
+		}
+		return slices.Values(on)
+	}
+	if open && in.ToVMsOf != "" {
+		var on []*fsm.Block
+		for vm := range v.Receivers(fsm.Target{ToAccount: in.ToVMsOf}) {
+			on = slices.AppendSeq(on, v.OpenOn(fsm.Target{ToVM: vm.ID}))
+		}
+		slices.SortFunc(on, func(a, b *fsm.Block) int { return cmp.Or(len(a.ID)-len(b.ID), cmp.Compare(a.ID, b.ID)) })
 		if desc {
 			slices.Reverse(on)
 		}
@@ -196,10 +210,16 @@ func (in *ListBlocksInput) matcher(v *fsm.View, target fsm.Target, search lookup
 			(in.Actor == "" || b.Actor == in.Actor) &&
 			(in.Kind == "" || string(b.Kind) == in.Kind) &&
 			(target == fsm.Target{} || b.Target == target) &&
+			(in.ToVMsOf == "" || isToVMOf(v, b, in.ToVMsOf)) &&
 			(in.Gone == "" || api.TargetGone(v, b) == wantGone) &&
 			(in.Archived == "" || v.IsArchived(b.Target.Receiver().VM) == (in.Archived == "true")) &&
 			search.Finds(v, b)
 	}
+}
+
+func isToVMOf(v *fsm.View, b *fsm.Block, account string) bool {
+	vm, known := v.VM(b.Target.ToVM)
+	return known && vm.Owner == account
 }
 
 // askBlocks asks every member once for its reports on the blocks.

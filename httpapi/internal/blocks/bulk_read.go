@@ -193,7 +193,7 @@ func (d *bulkDecoder) element(c *api.Caller, line []byte) element {
 		if p := d.into(d.patch, body, &in); p != nil {
 			return element{problem: p}
 		}
-		op, p := patchOp(in.ID, in.Revision, &in.BlockPatch)
+		op, p := patchOp(c, in.ID, in.Revision, &in.BlockPatch)
 		return element{op: op, problem: p, fields: func() api.Fields {
 			f := patchFields(in.ID, &in.BlockPatch)
 			f["id"], f["if_revision"] = api.At("body.id", in.ID), api.At("body.revision", in.Revision)

@@ -93,7 +93,7 @@ func wireNodeExplanation(v *fsm.View, r *fsm.Report, p fsm.Packet, node string) 
 		}
 		if b, ok := v.Block(h.Block); ok { // this node may be behind
 			w.Target, w.Reason, w.Shape, w.NewOnly = api.WireTarget(b.Target), b.Reason, wire.Shape(b.Shape()), b.SparesReplies()
-			w.DependsOnSender = matchIncoming(v, b, p) == fsm.DependsOnSender
+			w.DependsOnSender = dependsOnSender(v, b, p, node)
 		}
 		out.Holds = append(out.Holds, w)
 	}

@@ -109,7 +109,9 @@ func (s *Resource) setVerdict(ctx context.Context, v *fsm.View, c *wire.Explaine
 		return
 	}
 	nodes := deciders(c.Path, decided)
-	c.Except = describeFilters(v, slices.DeleteFunc(filtersOfOpenEnd(v, q.request), func(b *fsm.Block) bool { return b == onAll }))
+	filters := slices.DeleteFunc(filtersOfOpenEnd(v, q.request), func(b *fsm.Block) bool { return b == onAll })
+	c.Except = describeFilters(v, filters)
+	nameOpenFilters(v, c.Nodes, filters)
 	c.DependsOnSender = describeFilters(v, filtersOfOpenSender(v, q, nodes))
 	if len(c.DependsOnSender) > 0 && getsThrough(decided) {
 		c.Verdict, c.Why = string(fsm.VerdictUnknown), "it depends on the sender; where no filter applies, "+decided.Why

@@ -52,6 +52,11 @@ func (s *Resource) explainPacket(ctx context.Context, v *fsm.View, p fsm.Packet,
 		s.setVerdict(ctx, v, &c, &q)
 		out.Connections = append(out.Connections, c)
 	}
+	var filters []*fsm.Block
+	if p.Src.IsValid() { // otherwise these filters meet only the replies
+		filters = filtersOfOpenEnd(v, p)
+	}
+	nameOpenFilters(v, out.Nodes, filters)
 	return out
 }
 

@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
+	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // A question may leave one end of a connection open. Nodes match only the addresses that are given, so this file finds the blocks whose
@@ -55,15 +56,49 @@ func filtersOfOpenEnd(v *fsm.View, request fsm.Packet) []*fsm.Block {
 	sender := fsm.Target{Prefix: netip.PrefixFrom(toVM.Src, toVM.Src.BitLen())}
 	filters := api.Each(v.Stopping(sender, fsm.RoleSender), func(s fsm.Stop) *fsm.Block { return s.Block })
 	for b := range v.Filters() {
-		if request.DstPort != 0 && b.State == fsm.BlockActive && !b.KeepsOutSenders() && len(slices.Collect(v.Receivers(b.Target))) > 0 {
+		if request.DstPort != 0 && b.State == fsm.BlockActive && !b.KeepsOutSenders() {
 			filters = append(filters, b)
 		}
 	}
-	return slices.DeleteFunc(filters, func(b *fsm.Block) bool {
-		vm, known := v.VM(b.Target.ToVM)
-		toItself := known && slices.ContainsFunc(vm.AllAddresses(), sender.Prefix.Overlaps)
-		return toItself || matchIncoming(v, b, toVM) != fsm.Matches
-	})
+	return slices.DeleteFunc(filters, func(b *fsm.Block) bool { return !dropsForSomeVM(v, b, toVM) })
+}
+
+// dropsForSomeVM reports whether a filter drops a packet on its way into one of its VMs, other than the sender.
+func dropsForSomeVM(v *fsm.View, b *fsm.Block, p fsm.Packet) bool {
+	if matchIncoming(v, b, p, nil) != fsm.Matches { // a receiver only adds reasons to let it pass
+		return false
+	}
+	for vm := range v.Receivers(b.Target) {
+		toItself := slices.ContainsFunc(vm.AllAddresses(), func(own netip.Prefix) bool { return own.Contains(p.Src) })
+		if !toItself && matchIncoming(v, b, p, vm) == fsm.Matches {
+			return true
+		}
+	}
+	return b.Target.AllVMs
+}
+
+// nameOpenFilters corrects the rows of nodes that have found no block for a packet, because its receiver, or its sender and port, are open.
+func nameOpenFilters(v *fsm.View, rows []wire.NodeExplanation, filters []*fsm.Block) {
+	onNode := map[string]*fsm.Block{}
+	for _, b := range slices.Backward(filters) {
+		vms := v.Receivers(b.Target)
+		if b.Target.AllVMs {
+			vms = v.VMs("")
+		}
+		for vm := range vms {
+			onNode[vm.Node] = b
+		}
+	}
+	for i, n := range rows {
+		open := slices.IndexFunc(n.Holds, func(h wire.ExplainedHold) bool { return h.DependsOnSender })
+		switch b := onNode[n.Node]; {
+		case fsm.Verdict(n.Verdict) != fsm.VerdictPass:
+		case open >= 0:
+			rows[i].Verdict, rows[i].Why = string(fsm.VerdictUnknown), "it depends on the sender, because of filter "+n.Holds[open].Block
+		case b != nil:
+			rows[i].Why = "it depends on the VM at the other end, because of filter " + b.ID + "; elsewhere, " + n.Why
+		}
+	}
 }
 
 // filtersOfOpenSender returns the filters on the path that drop a request or its reply from some senders, if the sender is missing.
@@ -78,13 +113,34 @@ func filtersOfOpenSender(v *fsm.View, q *connectionTest, nodes []string) (filter
 	return filters
 }
 
-// matchIncoming matches a packet on its way into a VM. A request without a port stands for requests to all ports.
-func matchIncoming(v *fsm.View, b *fsm.Block, p fsm.Packet) fsm.Match {
-	i := slices.IndexFunc(b.Ports, func(r fsm.PortRange) bool { return p.Protocol == 0 || p.Protocol == r.Protocol })
-	if i >= 0 && p.DstPort == 0 && !p.Reply {
-		p.Protocol, p.DstPort = b.Ports[i].Protocol, b.Ports[i].First
+// dependsOnSender reports whether a block drops a packet from some senders, on its way into a VM of a node.
+func dependsOnSender(v *fsm.View, b *fsm.Block, p fsm.Packet, node string) bool {
+	var receiver *fsm.VM
+	for vm := range v.VMsWithin(netip.PrefixFrom(p.Dst, p.Dst.BitLen())) {
+		if vm.Node == node && slices.Contains(fsm.FilterTargets(vm), b.Target) {
+			receiver = vm
+		}
 	}
-	return v.Match(b, enforce.TrafficOf(v, p, fsm.In))
+	return matchIncoming(v, b, p, receiver) == fsm.DependsOnSender
+}
+
+// matchIncoming matches a packet on its way into a VM, which may be nil. A request without a port stands for requests to all ports.
+func matchIncoming(v *fsm.View, b *fsm.Block, p fsm.Packet, receiver *fsm.VM) fsm.Match {
+	traffic := enforce.TrafficOf(v, p, fsm.In)
+	traffic.Receiver = receiver
+	match := v.Match(b, traffic)
+	for _, r := range b.Ports {
+		if p.DstPort != 0 || p.Reply || p.Protocol != 0 && p.Protocol != r.Protocol {
+			continue
+		}
+		traffic.Protocol = r.Protocol
+		for _, traffic.Port = range []uint16{r.First, r.End()} {
+			if match = v.Match(b, traffic); match == fsm.Matches || match == fsm.DependsOnSender {
+				return match
+			}
+		}
+	}
+	return match
 }
 
 // describeFilters returns a text for each of the first filters, and one that counts the rest.

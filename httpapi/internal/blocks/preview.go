@@ -93,6 +93,7 @@ func (s *Resource) outcome(
 	if res.Block != nil {
 		b := api.WireBlock(v, res.Block)
 		s.shortWarning(v, res.Block).addTo(&b)
+		b.Advice = adviceOn(v, res.Block)
 		if _, adds := op.(fsm.AddBlock); adds {
 			if res.Replayed && res.Block.State.Over() {
 				keyWarning(res.Block).addTo(&b)

@@ -58,6 +58,9 @@ func (s *Resource) describeUnblock(ctx context.Context, v *fsm.View, b *fsm.Bloc
 	case done.Until.IsZero():
 		out.Reblock = reblockOf(api.CallerOf(ctx), v, b)
 	}
+	if b.Shape() == fsm.ShapeAllowOnly {
+		out.Advice = withCode(staysClosed(v, b))
+	}
 	if len(u.Only) == 0 {
 		addFreedVMs(v, b, &out)
 	}
@@ -86,11 +89,22 @@ func outlasting(ctx context.Context, v *fsm.View, b *fsm.Block) (others []wire.O
 	}
 	for _, other := range activeAround(v, b.Target) {
 		longer := b.State == fsm.BlockPending || other.EndsAt.IsZero() || other.EndsAt.After(b.EndsAt)
-		if other.ID != b.ID && longer && other.Covers(&b.Terms) && api.CallerMayRead(ctx, other) && len(others) < limit {
+		if other.ID != b.ID && longer && takesOver(v, other, b) && api.CallerMayRead(ctx, other) && len(others) < limit {
 			others = append(others, wire.OtherBlock{Block: other.ID, Reason: other.Reason, EndsAt: other.EndsAt})
 		}
 	}
 	return others
+}
+
+// takesOver reports whether a block stops all that b stops while b is not in force. An account's allowed senders don't apply where a VM
+// has a further filter of its own.
+func takesOver(v *fsm.View, other, b *fsm.Block) bool {
+	replaces := func(own *fsm.Block) bool { return own.Target == b.Target && own.Shape() == fsm.ShapeAllowOnly }
+	if other.Shape() == fsm.ShapeAllowOnly && other.Target != b.Target && v.AllowedSendersAddUp() &&
+		slices.ContainsFunc(filtersBeside(v, b), replaces) {
+		return false
+	}
+	return other.Covers(&b.Terms)
 }
 
 // activeAround returns the active blocks that apply to all of a target.

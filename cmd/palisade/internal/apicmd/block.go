@@ -25,7 +25,7 @@ type BlockCmd struct {
 	Add      BlockAddCmd      `cmd:"" several:"" help:"Block (suspend, ban) a VM, an address, a prefix, an account or a list, now or later, on every node."`
 	Ls       BlockLsCmd       `cmd:"" aliases:"list" several:"" list:"created_at,since,lifted_at" help:"List blocks."`
 	Show     BlockShowCmd     `cmd:"" several:"" help:"Show a block, where it is in force and what it dropped."`
-	Edit     BlockEditCmd     `cmd:"" several:"" help:"Change when a block starts or ends, or its note."`
+	Edit     BlockEditCmd     `cmd:"" several:"" help:"Change when a block starts or ends, its note, or the senders and ports of a filter."`
 	Confirm  BlockConfirmCmd  `cmd:"" several:"" help:"Confirm a block that was added with --confirm-within, so that it stays."`
 	Lift     BlockLiftCmd     `cmd:"" help:"Lift all blocks of a target with the given --reason. For a single block, use unblock."`
 	Undo     BlockUndoCmd     `cmd:"" several:"" help:"Take back your unblock of the last 15 minutes. The block keeps its id and its author."`

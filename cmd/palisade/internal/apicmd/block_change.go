@@ -23,13 +23,15 @@ type BlockEditCmd struct {
 	Note       *string `clear:"" help:"New note."`
 	PublicNote *string `clear:"" help:"New note for the customer page."`
 	Revision   uint64  `sets:"If-Match,if_revision" placeholder:"N" help:"Only if the block still has this revision. Without it, the command reads the block first, and changes it only if nobody else has changed it in between."`
+	FilterEditFlags
 	Waiting
 }
 
 // Run implements the command. It reads the block, and changes it only if nobody else has changed it in between.
 func (c *BlockEditCmd) Run(ctx context.Context, t console.Terminal, api *client.Client) error {
-	if c.At.IsZero() && c.For == "" && c.Until.IsZero() && !c.NoEnd && c.Note == nil && c.PublicNote == nil {
-		return cli.Usagef("nothing to change: give --at, --for, --until, --no-end, --note or --public-note")
+	if c.At.IsZero() && c.For == "" && c.Until.IsZero() && !c.NoEnd && c.Note == nil && c.PublicNote == nil && !c.editsFilter() {
+		return cli.Usagef("nothing to change: give --at, --for, --until, --no-end, --note or --public-note; " +
+			"or for a filter --from, --except-from or --port")
 	}
 	b, err := api.Block(ctx, c.ID)
 	if err != nil {
@@ -46,7 +48,7 @@ func (c *BlockEditCmd) Run(ctx context.Context, t console.Terminal, api *client.
 }
 
 func (c *BlockEditCmd) patch(b *client.Block) client.BlockPatch {
-	var p client.BlockPatch
+	p := c.filterPatch()
 	if !c.At.IsZero() {
 		p.StartsAt = wire.Given(c.At.Time)
 	}

@@ -22,6 +22,33 @@ type FilterFlags struct {
 	ExceptFromList string   `sets:"except_from" xor:"senders" placeholder:"LIST" help:"Like --except-from, for the addresses of a list."`
 }
 
+// FilterEditFlags has the flags of "block edit" that change a filter.
+type FilterEditFlags struct {
+	From           []string `sets:"from" xor:"senders" placeholder:"ADDRESS" help:"Replace all senders that the filter keeps out. Can be repeated."`
+	FromList       string   `sets:"from" xor:"senders" placeholder:"LIST" help:"Like --from, with the addresses of a list."`
+	ExceptFrom     []string `sets:"except_from" xor:"senders" placeholder:"ADDRESS" help:"Replace all senders that the filter allows. Can be repeated."`
+	ExceptFromList string   `sets:"except_from" xor:"senders" placeholder:"LIST" help:"Like --except-from, with the addresses of a list."`
+	Port           []port   `sets:"ports" xor:"ports" placeholder:"PORT" help:"Replace all ports of the filter. Can be repeated."`
+	AllPorts       bool     `xor:"ports" help:"Keep the filter's senders out of all ports."`
+	Force          bool     `help:"Allow a change that shuts out a sender whom another filter allows. Needs the role admin."`
+}
+
+func (f *FilterEditFlags) editsFilter() bool {
+	return f.filterPatch() != client.BlockPatch{Force: f.Force}
+}
+
+func (f *FilterEditFlags) filterPatch() client.BlockPatch {
+	p := client.BlockPatch{From: sendersOf(f.From, f.FromList), ExceptFrom: sendersOf(f.ExceptFrom, f.ExceptFromList), Force: f.Force}
+	if len(f.Port) > 0 || f.AllPorts {
+		ports := []client.Port{}
+		for _, one := range f.Port {
+			ports = append(ports, client.Port(one))
+		}
+		p.Ports = &ports
+	}
+	return p
+}
+
 // sendersOf returns nil if neither prefixes nor a list are given.
 func sendersOf(prefixes []string, list string) *wire.Peers {
 	if len(prefixes) == 0 && list == "" {

@@ -19,11 +19,7 @@ func what(b *client.Block) string {
 		words = append(words, b.Rate.String())
 	}
 	if len(b.Ports) > 0 {
-		ports := make([]string, len(b.Ports))
-		for i, p := range b.Ports {
-			ports[i] = p.String()
-		}
-		words = append(words, cli.Some(ports, 4))
+		words = append(words, cli.Some(portTexts(b.Ports), portsNamed))
 	}
 	if b.PublicOnly {
 		words = append(words, "public")
@@ -33,7 +29,7 @@ func what(b *client.Block) string {
 	}
 	switch {
 	case b.HasPeers():
-		words = append(words, filterWords(b.Terms))
+		words = append(words, filterWords(b.Terms, sendersIn(b.Terms).String()))
 	case b.NewOnly:
 		words = append(words, "new-only")
 	case b.Direction != "both":
@@ -44,22 +40,32 @@ func what(b *client.Block) string {
 	return strings.Join(words, " ")
 }
 
+// portsNamed is how many ports what names.
+const portsNamed = 4
+
+func portTexts(ports []wire.Port) (texts []string) {
+	for _, p := range ports {
+		texts = append(texts, p.String())
+	}
+	return texts
+}
+
 // filterWords describes the senders of a filter as the flags do.
-func filterWords(t wire.Terms) string {
+func filterWords(t wire.Terms, senders string) string {
 	switch {
 	case t.ExceptFrom != nil:
-		return "except from " + t.ExceptFrom.String()
+		return "except from " + senders
 	case t.NewOnly:
-		return "new-only from " + t.From.String()
+		return "new-only from " + senders
 	}
-	return "from " + t.From.String()
+	return "from " + senders
 }
 
 // termsColumns returns the columns KIND and DIRECTION of the CSV.
 func termsColumns(t wire.Terms) (kind, direction string) {
 	switch {
 	case t.HasPeers():
-		return t.Kind, filterWords(t)
+		return t.Kind, filterWords(t, cmp.Or(strings.Join(sendersIn(t).Prefixes, ", "), sendersIn(t).String()))
 	case t.NewOnly:
 		return t.Kind, "new-only"
 	}

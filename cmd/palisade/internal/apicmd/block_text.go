@@ -74,6 +74,9 @@ func printBlock(t console.Terminal, b *client.Block) {
 	if senders := sendersIn(b.Terms); senders != nil && len(senders.Prefixes) > 0 {
 		cli.Printf(t, "  senders: %s\n", cli.Cell(strings.Join(senders.Prefixes, ", ")))
 	}
+	if len(b.Ports) > portsNamed {
+		cli.Printf(t, "  ports: %s\n", cli.Cell(strings.Join(portTexts(b.Ports), ", ")))
+	}
 	if b.Note != "" {
 		cli.Printf(t, "  note: %s\n", cli.Cell(noteText(t, b.Note)))
 	}
@@ -175,10 +178,6 @@ func printBlocksCSV(t console.Terminal, blocks []client.Block) error {
 	table := cli.NewTable(t, "ID", "TARGET", "VM NAME", "KIND", "DIRECTION", "PORTS", "RATE", "REASON", "STATE", "BY", "CREATED", "STARTS",
 		"SINCE", "UNTIL", "LIFTED", "LIFTED BY", "NODES", "UNCONFIRMED", "DROPPED", "NOTE")
 	for _, b := range blocks {
-		var ports []string
-		for _, p := range b.Ports {
-			ports = append(ports, p.String())
-		}
 		var rate, dropped string
 		if b.Rate != nil {
 			rate = b.Rate.String()
@@ -187,8 +186,8 @@ func printBlocksCSV(t console.Terminal, blocks []client.Block) error {
 			dropped = strconv.FormatUint(b.Counters.Packets, 10)
 		}
 		kind, direction := termsColumns(b.Terms)
-		table.Row(b.ID, targetText(&client.Block{Target: b.Target}), b.VMName, kind, direction, strings.Join(ports, ", "), rate, b.Reason,
-			b.State, b.Actor, cli.OptionalTime(b.CreatedAt), cli.OptionalTime(b.StartsAt), cli.OptionalTime(b.Since), until(&b),
+		table.Row(b.ID, targetText(&client.Block{Target: b.Target}), b.VMName, kind, direction, strings.Join(portTexts(b.Ports), ", "), rate,
+			b.Reason, b.State, b.Actor, cli.OptionalTime(b.CreatedAt), cli.OptionalTime(b.StartsAt), cli.OptionalTime(b.Since), until(&b),
 			cli.OptionalTime(b.LiftedAt), b.LiftedBy,
 			strconv.Itoa(len(b.Receipts)), strconv.Itoa(len(b.Unconfirmed)), dropped, b.Note)
 	}

@@ -47,6 +47,9 @@ func consequences(b *client.Block) (warnings []string) {
 	if others := stillBlocked(b); others != "" {
 		warnings = append(warnings, others)
 	}
+	for _, advice := range b.Advice {
+		warnings = append(warnings, advice.Text)
+	}
 	state, verb, change := "blocked", "block", "this frees %s from %s"
 	if !restricts(b) { // the blocks that outlast it can be of any shape
 		state, verb, change = "covered", "cover", "this leaves %s without %s"

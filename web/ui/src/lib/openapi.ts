@@ -117,6 +117,13 @@ export interface components {
         AdmitRequest: {
             actor: string;
         };
+        Advice: {
+            /** @enum {string} */
+            code: "tcp_answers" | "udp_answers" | "udp_open" | "no_address" | "kept_out" | "replaced" | "intersects" | "stays_closed";
+            names?: string[];
+            ports?: components["schemas"]["Port"][];
+            text: string;
+        };
         AllowMACRequest: {
             force?: boolean;
             mac: string;
@@ -529,6 +536,7 @@ export interface components {
         };
         Block: {
             actor: string;
+            advice?: components["schemas"]["Advice"][];
             confirm_by?: string;
             counters?: components["schemas"]["Counters"];
             covered_by?: string[];
@@ -608,7 +616,11 @@ export interface components {
         BlockPatch: {
             confirm?: boolean;
             ends_at?: string | null;
+            except_from?: components["schemas"]["Peers"];
+            force?: boolean;
+            from?: components["schemas"]["Peers"];
             note?: string | null;
+            ports?: (string | components["schemas"]["Port"])[];
             public_note?: string | null;
             starts_at?: string | null;
         };
@@ -673,8 +685,12 @@ export interface components {
         BulkPatch: {
             confirm?: boolean;
             ends_at?: string | null;
+            except_from?: components["schemas"]["Peers"];
+            force?: boolean;
+            from?: components["schemas"]["Peers"];
             id: string;
             note?: string | null;
+            ports?: (string | components["schemas"]["Port"])[];
             public_note?: string | null;
             revision?: number;
             starts_at?: string | null;
@@ -1244,10 +1260,13 @@ export interface components {
         Facts: {
             accounts?: number;
             administrator?: string;
+            command?: string;
+            filter?: string;
             max_addresses?: number;
             max_vms?: number;
             own?: boolean;
             protected?: string;
+            sender?: string;
             until?: string;
             voters?: number;
             voters_alive?: number;
@@ -2494,6 +2513,7 @@ export interface components {
             step: number;
         };
         PeerBlock: {
+            adds_up_with?: string[];
             applies: boolean;
             block: string;
             effect: components["schemas"]["Effect"];
@@ -2501,6 +2521,7 @@ export interface components {
             former_owner?: string;
             not_in_force?: string;
             reason: string;
+            replaced_on?: components["schemas"]["Port"][];
             starts_at?: string;
             target: components["schemas"]["Target"];
             what: string;
@@ -3400,6 +3421,7 @@ export interface components {
         };
         Upgrade: {
             behind: string[];
+            changes?: string[] | null;
             final_at?: string;
             finish_after: string;
             format: number;
@@ -3793,6 +3815,7 @@ export const abuseReportAddress_sourceValues: ReadonlyArray<FlattenedDeepRequire
 export const abuseReportFormatValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AbuseReport"]["format"]> = ["arf", "xarf3", "xarf4", "plain"];
 export const abuseReportKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AbuseReport"]["kind"]> = ["guessing", "mail", "scan", "flood", "phishing", "malware", "copyright", "child_abuse", "other"];
 export const abuseReportResultValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AbuseReport"]["result"]> = ["confirmed", "not_seen", "not_measurable", "not_ours", "former_owner", "unclear", "dismissed", "exposed"];
+export const adviceCodeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Advice"]["code"]> = ["tcp_answers", "udp_answers", "udp_open", "no_address", "kept_out", "replaced", "intersects", "stays_closed"];
 export const antiSpoofingModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AntiSpoofing"]["mode"]> = ["on", "report", "off"];
 export const appDomainStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppDomain"]["state"]> = ["waiting", "ready"];
 export const appLinkStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppLink"]["state"]> = ["waiting", "ready", "blocked"];
@@ -3945,6 +3968,7 @@ export type AdditionRequest = components["schemas"]["AdditionRequest"];
 export type AddressAt = components["schemas"]["AddressAt"];
 export type Admission = components["schemas"]["Admission"];
 export type AdmitRequest = components["schemas"]["AdmitRequest"];
+export type Advice = components["schemas"]["Advice"];
 export type AllowMACRequest = components["schemas"]["AllowMACRequest"];
 export type AllowedMAC = components["schemas"]["AllowedMAC"];
 export type AllowedMACs = components["schemas"]["AllowedMACs"];

@@ -1,0 +1,90 @@
+package api
+
+import (
+	"fmt"
+	"strings"
+
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/shutout"
+	"github.com/palisade/palisade/internal/util/text"
+)
+
+// A filter must not shut out by accident a sender whom another filter allows. Policies don't pass this check, because they answer attacks.
+
+// lockouts returns the filter that an op adds or edits, and whom it would shut out. It finds nobody if the op is refused anyway.
+func (p *MistakeCheck) lockouts(op fsm.Op) (*fsm.Block, []shutout.Lockout) {
+	add, _ := op.(fsm.AddBlock)
+	if patch, _ := op.(fsm.PatchBlock); !add.IsFilter() && !patch.EditsFilter() {
+		return nil, nil
+	}
+	res, _ := p.view.Try(fsm.Command{Actor: p.caller.Actor, Time: p.now, Op: op})
+	if res.Err != nil {
+		return nil, nil
+	}
+	return res.Block, shutout.Find(p.view, res.Block)
+}
+
+// shutsOut refuses an op that shuts out allowed senders. override says how the caller can insist.
+func (p *MistakeCheck) shutsOut(op fsm.Op, override string) *fsm.Error {
+	b, found := p.lockouts(op)
+	if len(found) == 0 {
+		return nil
+	}
+	remedy := shutout.KeepBoth(p.view, b, found)
+	p.facts = &wire.Facts{Filter: found[0].Filter.ID, Sender: PrefixText(found[0].Senders[0]), Command: remedy.Command}
+	var advice string
+	switch {
+	case remedy.First:
+		advice = "To keep both, run this first: " + remedy.Command
+	case remedy.Command != "":
+		advice = "To keep both: " + remedy.Command
+	case b.KeepsOutSenders():
+		advice = "To keep both, leave these senders out; or take them out of the other filter: palisade block edit " + found[0].Filter.ID
+	case p.view.AllowedSendersAddUp():
+		advice = "To keep both, name these senders too"
+	default:
+		advice = "To keep both, name these senders too, or first make the upgrade final: palisade upgrade finish"
+	}
+	field := "except_from"
+	if b.KeepsOutSenders() {
+		field = "from"
+	}
+	return &fsm.Error{Code: fsm.CodeTooMany, Field: field, Detail: fmt.Sprintf("%s; to shut them out, give %s. %s",
+		lockoutText(p.view, b, found), override, advice)}
+}
+
+// lockoutObjections returns the reason for which shutsOut refuses an op, if there is one.
+func (p *MistakeCheck) lockoutObjections(op fsm.Op) []string {
+	if b, found := p.lockouts(op); len(found) > 0 {
+		return []string{lockoutText(p.view, b, found)}
+	}
+	return nil
+}
+
+func lockoutText(v *fsm.View, b *fsm.Block, found []shutout.Lockout) string {
+	const named = 3
+	each := Each(found, func(l shutout.Lockout) string {
+		return fmt.Sprintf("%s, which filter %s allows on %s", text.FirstFew(Each(l.Senders, PrefixText), named, ", "), l.Filter.ID,
+			portList(l.Ports))
+	})
+	out := "this would shut out " + strings.Join(each[:min(len(each), named)], ", and ")
+	if len(each) > named {
+		out += ", and more"
+	}
+	switch {
+	case b.KeepsOutSenders():
+		return out
+	case v.AllowedSendersAddUp():
+		return out + ", because a VM's own filters for a port replace its account's"
+	}
+	return out + ", because a packet must pass each filter until the upgrade is final"
+}
+
+// editRefusal refuses new senders or ports of a filter for the reasons for which it refuses a new filter.
+func (p *MistakeCheck) editRefusal(patch fsm.PatchBlock) *fsm.Error {
+	if patch.Force || !patch.EditsFilter() || p.view.Readable(patch) != nil {
+		return nil
+	}
+	return p.shutsOut(patch, "force")
+}
