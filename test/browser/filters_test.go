@@ -123,3 +123,45 @@ func TestSlowAddressesAreKeptFromOneVM(t *testing.T) {
 		t.Errorf("%+v was blocked again as %+v", lifted, again)
 	}
 }
+
+func TestSlowAFilterIsReadWholeAndChangedInOneStep(t *testing.T) {
+	l := lab(t)
+	vm, api := id(t, l, "guest1"), l.Clients["node-1"]
+	callAPI(t, l, "PATCH", "/v1/vms/"+vm, map[string]string{"owner": "acct-filtered"})
+	allow := func(senders ...string) string {
+		made, err := api.AddBlock(t.Context(), client.BlockRequest{Target: client.Target{ToVM: vm}, Kind: "ports",
+			Ports: []client.Port{{Protocol: "tcp", From: 22}}, ExceptFrom: &wire.Peers{Prefixes: senders}}, client.Write{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		return made.Block.ID
+	}
+	office, hotel := allow("192.0.2.1", "192.0.2.3", "192.0.2.5", "192.0.2.7", longAddress), allow("203.0.113.7")
+	b := open(t, l, "node-1")
+	b.login("operator")
+	b.visit("/blacklist/" + office)
+	b.until("all senders are shown", says("[data-senders]", "192.0.2.7"))
+	b.checkLayout("filter-page")
+	b.click("Change senders and ports " + office)
+	b.replace("#filter-addresses", "192.0.2.1 192.0.2.9")
+	b.replace("#filter-ports", "ssh https")
+	b.checkLayout("filter-edit")
+	b.click("Save")
+	b.until("the same filter has changed, with a warning", noDialog+" && "+says("[data-senders]", "192.0.2.9")+" && "+says("body", "udp/443"))
+
+	b.visit("/vms/" + vm)
+	b.click("Keep addresses out")
+	b.write("#filter-addresses", "203.0.113.6/31")
+	b.click("Save")
+	b.until("the refusal names the other filter", says("dialog [role=alert]", hotel)+" && "+says("[data-keep-both]", "--from 203.0.113.6"))
+	b.checkLayout("filter-refused")
+	b.click("Cancel")
+
+	b.visit("/accounts/acct-filtered")
+	b.until("the account shows its VM's filters", says("[data-filter="+hotel+"]", "guest1"))
+	b.checkLayout("filter-account")
+	b.click("Remove " + hotel)
+	b.until("the dialog says which, and that the port stays closed", says("[data-lift-filter]", "203.0.113.7")+
+		" && "+says("[data-advice=stays_closed]", office))
+	b.checkLayout("filter-lift")
+}

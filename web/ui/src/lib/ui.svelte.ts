@@ -120,6 +120,7 @@ export function explainError(e: unknown): { title: string; todo: string; fields:
   if (title && !/[.!?]$/.test(title)) title += '.';
   let todo = known?.todo ?? (e.problem ? '' : texts.other);
   if (needsAdmin(e.problem)) todo = t().block.askAdmin;
+  if (e.problem?.facts?.filter) todo = ''; // the filter's dialog has the ways out
   // The server's text is English. If the page has no translation for it, the kind of refusal comes first, in the page's language.
   const own = !!e.problem && !!ownRefusal(e.problem);
   if (own) fields.length = 0;

@@ -17,6 +17,8 @@
   import Time from '../components/common/Time.svelte';
   import AddExemption from '../features/exemptions/AddExemption.svelte';
   import ExemptionList from '../features/exemptions/ExemptionList.svelte';
+  import EditFilter from '../features/filters/EditFilter.svelte';
+  import { filterTexts } from '../features/filters/texts';
   import Unbroken from '../components/common/Unbroken.svelte';
   import { get, path } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
@@ -38,6 +40,7 @@
   const error = $derived(live.error);
   let edit = $state(false);
   const open = $derived(b?.state === 'active' || b?.state === 'pending');
+  const senders = $derived((b?.from ?? b?.except_from)?.prefixes);
   const scope = $derived(fleet.liftScope(b?.reason));
 </script>
 
@@ -49,6 +52,7 @@
       <h1><Icon name={markOf(b).icon} /><span><Name text={nameOf(b)} max={60} />: {visible(summaryOf(b), 100)}</span> <BlockState block={b} /></h1>
       {#if open}
         <Do {scope} onclick={() => (edit = true)}><Icon name="edit" />{t().blocks.times}</Do>
+        {#if b.target.to_vm || b.target.to_account}<EditFilter id={b.id} />{/if}
         {#if b.paused}<Do onclick={() => void resume(b)}><Icon name={markOf(b).icon} />{words.resume}</Do>{/if}
         {#if b.target.all_vms}<AddExemption block={{ id: b.id, effect: b }} />{/if}
         <Lift id={b.id} shape={b.shape} reason={b.reason} state={b.state} />
@@ -65,6 +69,7 @@
           <dt>{t().blocks.target}</dt><dd><TargetName target={b.target} name={b.vm_name} label={b.target_label} gone={b.target_gone} /></dd>
           {#if b.holder}<dt>{t().block.holder}</dt><dd data-holder><TargetName target={b.holder} /></dd>{/if}
           <dt>{t().blocks.kind}</dt><dd>{typeOf(b)} <span class="mono"><Name text={does(b)} max={400} /></span> · {directionOf(b)}</dd>
+          {#if senders}<dt>{filterTexts().senders}</dt><dd class="mono" data-senders>{#each senders as sender (sender)}<div><Unbroken text={sender} /></div>{/each}</dd>{/if}
           <dt>{t().blocks.reason}</dt><dd><Name text={t().reasons[b.reason] ?? b.reason} /></dd>
           {#if b.note}<dt>{t().block.note}</dt><dd><Name text={noteText(b.note)} max={4096} lines /></dd>{/if}
           {#if b.public_note}<dt>{t().block.publicNote}</dt><dd><Name text={b.public_note} max={4096} lines /></dd>{/if}

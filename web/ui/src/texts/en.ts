@@ -77,6 +77,7 @@ export const en = {
   upgrade: {
     rolling: 'The upgrade of the fleet is not final: each node can go back. Still on an older version:', waiting: 'The upgrade of the fleet is not final: each node can go back.',
     until: 'The upgrade of the fleet is not final: each node can go back until', finish: 'Finish the upgrade',
+    changes: 'These change then:',
     finishAsk: 'After this, no node can go back to the earlier version.', after: 'Finish upgrades automatically after', afterHint: 'For example 7d, or never',
   },
   overview: {

@@ -32,7 +32,8 @@ function invalid(p: Problem, label: (field: string) => string): string | undefin
   return `${[...new Set(texts)].join('; ')}.`;
 }
 
-function tooMany({ administrator, own, accounts, max_vms, max_addresses }: NonNullable<Problem['facts']>): string | undefined {
+function tooMany({ administrator, own, accounts, max_vms, max_addresses, filter, sender }: NonNullable<Problem['facts']>): string | undefined {
+  if (filter) return `Это отрежет отправителей, которых пускает фильтр ${filter}, в том числе ${sender ?? ''}.`;
   if (administrator && own) return `Вы работаете с адреса ${administrator}: эта блокировка отрежет вас от всех узлов.`;
   if (administrator) return `С адреса ${administrator} управляют кластером: эта блокировка отрежет его от всех узлов.`;
   if (accounts) return `За последний час вы заблокировали клиентов: ${accounts}. Больше нельзя; предел может поднять администратор.`;

@@ -1,11 +1,13 @@
 <script lang="ts">
   // Says that nodes can still go back to the version before an upgrade, with the button that makes the upgrade final.
-  import { send } from '../../lib/api';
+  import { get, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { fleet } from '../../lib/state.svelte';
+  import type { Upgrade } from '../../lib/types';
   import Ask from '../forms/Ask.svelte';
   import Do from '../forms/Do.svelte';
   import Name from '../common/Name.svelte';
+  import Problem from '../common/Problem.svelte';
   import Need from '../overview/Need.svelte';
   import Time from '../common/Time.svelte';
   const upgrade = $derived(fleet.status?.upgrade);
@@ -30,5 +32,13 @@
   </Need>
 {/if}
 {#if asking}
-  <Ask title={t().upgrade.finish} word={t().upgrade.finish} run={finish} onclose={() => (asking = false)}><p>{t().upgrade.finishAsk}</p></Ask>
+  <Ask title={t().upgrade.finish} word={t().upgrade.finish} run={finish} onclose={() => (asking = false)}>
+    <p>{t().upgrade.finishAsk}</p>
+    {#await get<Upgrade>('/v1/upgrade') then { changes }}
+      {#if changes}
+        <p>{t().upgrade.changes}</p>
+        <ul data-changes>{#each changes as text (text)}<li><Name {text} max={600} /></li>{/each}</ul>
+      {/if}
+    {:catch error}<Problem {error} />{/await}
+  </Ask>
 {/if}

@@ -5,7 +5,7 @@
   import { get, newKey, path, pause, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import type { Written } from '../../lib/outcome';
-  import { reasonOf, wordsFor } from '../../lib/restriction';
+  import { effectOf, reasonOf, wordingOf, wordsFor } from '../../lib/restriction';
   import { refusal } from '../../lib/said';
   import { fleet } from '../../lib/state.svelte';
   import type { Block, Preview, Shape, UnblockRequest } from '../../lib/types';
@@ -18,6 +18,7 @@
   import Dialog from '../forms/Dialog.svelte';
   import Do from '../forms/Do.svelte';
   import Icon from '../common/Icon.svelte';
+  import Name from '../common/Name.svelte';
   import NoteField from '../forms/NoteField.svelte';
   import Outcome from '../blocks/Outcome.svelte';
   import Problem from '../common/Problem.svelte';
@@ -112,6 +113,7 @@
   <div class="stack">
     {#if block}
       <p data-lift-target><strong><TargetName target={block.target} name={block.vm_name} label={block.target_label} gone={block.target_gone} /></strong></p>
+      {#if wordingOf(block) === 'filter'}<p data-lift-filter><span class="mono">{block.id}</span>: <Name text={effectOf(block)} max={400} /></p>{/if}
     {/if}
     {#if done}
       <Outcome {...done} {began} />

@@ -1,5 +1,6 @@
 <script lang="ts">
   // Says what an unblock would do, and what would stay blocked. The block is the answer to its dry run.
+  import Advice from '../../features/filters/Advice.svelte';
   import { language, t } from '../../lib/i18n.svelte';
   import { wordsFor } from '../../lib/restriction';
   import { nameOf, num, visible } from '../../lib/text';
@@ -38,6 +39,7 @@
 </script>
 
 {#if summary}<p data-unblock={block.unblock?.action}><bdi>{summary}</bdi></p>{/if}
+<Advice {block} />
 {#if affected}<p data-affected>{texts.covers} <strong><bdi>{affected}</bdi></strong></p>{/if}
 {#if block.still_blocked?.length}
   <StillBlocked vms={block.still_blocked} lifted={block} {onclose} />

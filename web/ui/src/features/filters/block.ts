@@ -1,10 +1,11 @@
 import { get, path, send } from '../../lib/api';
 import { coveringBlock } from '../../lib/bulk';
-import { warningOf } from '../../lib/said';
+import { sentence, warningOf } from '../../lib/said';
 import { fleet } from '../../lib/state.svelte';
 import type { Block, Target } from '../../lib/types';
 import { ui } from '../../lib/ui.svelte';
 import { offerUnblock } from '../../lib/undo';
+import { adviceText } from './texts';
 
 /** The field of a request that has its senders. */
 export type SendersField = 'from' | 'except_from';
@@ -20,7 +21,20 @@ export async function addFilter(request: object, key: string): Promise<void> {
   const block = await send<Block>('POST', '/v1/blocks', request, { key });
   fleet.rev.blocks++;
   offerUnblock([block]);
-  if (block.warning) ui.say(warningOf(block), 'bad');
+  sayWarnings(block);
+}
+
+/** Replaces the senders and the ports of a filter, unless somebody has changed it since it was read. */
+export async function editFilter({ id, revision }: Block, patch: object, key: string): Promise<void> {
+  const block = await send<Block>('PATCH', path('blocks', id), patch, { contentType: 'application/merge-patch+json', revision, key });
+  fleet.rev.blocks++;
+  ui.showOutcome({ blocks: [block] });
+  sayWarnings(block);
+}
+
+function sayWarnings(block: Block) {
+  const texts = [...(block.warning ? [sentence(warningOf(block))] : []), ...(block.advice ?? []).map(adviceText)];
+  if (texts.length) ui.say(texts.join(' '), 'bad');
 }
 
 /** Keeps the addresses of a list away from a target, unless a filter does that already. */
