@@ -29,6 +29,7 @@ type Table struct {
 
 	inspection    *inspection   // the one that Check has started, until it has taken the result
 	writes        atomic.Uint64 // grows before and after each transaction
+	overlaps      int           // inspections in a row that have found a difference while we wrote
 	gradualWrites uint64        // the number of transactions that have changed gradual sets
 }
 
@@ -48,7 +49,7 @@ const (
 )
 
 // Apply makes the kernel contain these tables and no others of this name. It returns nil after it has read back what it changed. If gradual
-// sets need further calls, the error is a *table.UnfinishedError.
+// sets need further calls, the error is a *table.UnfinishedError. The caller must not change the tables afterwards.
 func (t *Table) Apply(ctx context.Context, tables ...table.Table) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -102,7 +103,7 @@ func (t *Table) bring(ctx context.Context, want *featurelayout.Declaration) (cur
 		have = found
 	}
 	next, done := want.Step(have, replaced, gradualElements)
-	if len(next.Unfinished(have)) > 0 {
+	if len(next.Unfinished(have)) > 0 || !next.HasGradualSetsOf(have) {
 		t.gradualWrites++
 	}
 	from, to, err := featurelayout.Narrow(have, next, replaced)

@@ -19,6 +19,10 @@ import (
 // ruleCost is the CPU time of reading a rule, as a multiple of that for an element.
 const ruleCost = 3
 
+// maxOverlaps is how often our own changes may spoil an inspection before the tables are compared under the lock. Otherwise steady changes
+// could hide another program's for ever.
+const maxOverlaps = 2
+
 // inspection compares the kernel's tables with a declaration. It has its own goroutine and connection, so that no change waits for it.
 type inspection struct {
 	at            moment // before it began
@@ -133,6 +137,15 @@ func (t *Table) concludeInspection(ctx context.Context) (problem string, err err
 		return i.problem, nil
 	case i.gradualProblem != "" && i.gradualWrites == t.gradualWrites:
 		return i.gradualProblem, nil
+	}
+	if t.overlaps++; i.problem == "" {
+		t.overlaps = 0
+	}
+	if t.overlaps > maxOverlaps {
+		t.overlaps = 0
+		if _, problem, err = t.compare(ctx, t.current, false); problem != "" || err != nil {
+			return problem, err
+		}
 	}
 	if isLarge(t.current) {
 		others += ruleCost * t.current.Rules()

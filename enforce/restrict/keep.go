@@ -12,9 +12,16 @@ import (
 )
 
 // identity tells measures apart, also across a restore, after which blocks may have other ids.
-type identity struct{ vm, account, what, effect string }
+type identity struct{ vm, account, what, effect, block string }
 
-func (m *Measure[T]) identity() identity { return identity{m.VM, m.Account, m.What, m.Effect} }
+func (m *Measure[T]) identity() identity {
+	return identity{vm: m.VM, account: m.Account, what: m.What, effect: m.Effect}
+}
+
+// blockIdentity is the same for the measures of a block before and after a change of its terms.
+func (m *Measure[T]) blockIdentity() identity {
+	return identity{vm: m.VM, account: m.Account, block: m.Block}
+}
 
 // merge returns the wanted measures, followed by those of the record that must stay although the state lacks them.
 func (r *Enforcer[T]) merge(wanted []Measure[T], c *Change, now time.Time) (all, kept []Measure[T]) {
@@ -37,12 +44,16 @@ func (r *Enforcer[T]) merge(wanted []Measure[T], c *Change, now time.Time) (all,
 			m.text = old.text
 		}
 	}
+	gone = slices.DeleteFunc(gone, func(i int) bool { return !r.mustStay(&saved[i], c, now) })
+	replaced := map[identity]bool{}
+	for i := 0; i < len(wanted) && len(gone) > 0; i++ {
+		if replaced[wanted[i].identity()] = true; wanted[i].Block != "" {
+			replaced[wanted[i].blockIdentity()] = true
+		}
+	}
 	for _, i := range gone {
 		m := saved[i]
-		replaces := func(w Measure[T]) bool {
-			return w.VM == m.VM && w.Account == m.Account && (m.Block != "" && w.Block == m.Block || w.identity() == m.identity())
-		}
-		if !r.mustStay(&m, c, now) || slices.ContainsFunc(wanted, replaces) {
+		if replaced[m.identity()] || m.Block != "" && replaced[m.blockIdentity()] {
 			continue
 		}
 		if m.ForAllVMs() && m.What != "" { // a kept measure must spare VMs that are protected now
@@ -92,7 +103,7 @@ func (m *Measure[T]) savedLike(o *Measure[T]) bool {
 func (r *Enforcer[T]) mustStay(m *Measure[T], c *Change, now time.Time) bool {
 	if _, _, lost := KeepUnknown(c.View, m.Index); lost && m.What != "" {
 		_, protected := c.View.ProtectedVMs()[m.VM]
-		return !protected
+		return !protected || r.def.ByReference // filters protect, so they apply to protected VMs too
 	}
 	// An earlier process may have started a block without a leader. It must not pause until the leader starts it.
 	if b, known := c.View.Block(m.Block); known && b.State == fsm.BlockPending && !b.Due().After(now) {

@@ -210,16 +210,26 @@ func (h *host) matchesAtBoot(vm *fsm.VM, n fsm.NIC) (matches []NICMatch) {
 	if h.View.ExclusiveMAC(vm.ID, n) && (n.Tap == "" || !h.shared[n.Tap]) {
 		matches = append(matches, NICMatch{Key: ByMAC, Element: n.MAC.String(), Network: n.Network})
 	}
-	mayBeRouted := n.Network == "" && h.ofAnyVM // the state has no network for a stopped VM
+	mayBeRouted := n.Network == "" && !onVenet(n) && h.ofAnyVM // the state has no network for a stopped VM
 	if n.Network != fsm.NetworkRouted && !onVenet(n) && !mayBeRouted {
 		return matches
 	}
 	for _, p := range vm.OwnAddresses() {
-		if p.IsSingleIP() && h.View.Exclusive(vm, p) {
+		if p.IsSingleIP() && h.View.Exclusive(vm, p) && (!mayBeRouted || !h.hasOtherVM(p, vm)) {
 			matches = append(matches, NICMatch{Key: byFamily(p.Addr(), ByIPv4, ByIPv6), Element: p.Addr().String(), Network: fsm.NetworkRouted})
 		}
 	}
 	return matches
+}
+
+// hasOtherVM reports whether an address belongs to another VM too. A stopped VM keeps the addresses that have gone to others.
+func (h *host) hasOtherVM(p netip.Prefix, vm *fsm.VM) bool {
+	for other := range h.View.VMsWithin(p) {
+		if other.ID != vm.ID {
+			return true
+		}
+	}
+	return false
 }
 
 func byFamily(a netip.Addr, v4, v6 Key) Key {

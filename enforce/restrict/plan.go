@@ -22,6 +22,8 @@ func (r *Enforcer[T]) plan(c *Change) (*outcome[T], error) {
 		if r.def.Share != nil {
 			changed.Shared = r.def.Share(s, changed.Measures, changed.Shared)
 		}
+	} else {
+		changed.Measures = slices.Clone(changed.Measures) // encode may write to them, and an earlier plan has them
 	}
 	p.Measures, p.Shared, p.Members = changed.Measures, changed.Shared, changed.Members
 	p.Links = r.followLinks(p)

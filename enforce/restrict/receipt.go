@@ -62,14 +62,12 @@ func (o *outcome[T]) conclude(rules Rules, unhooked map[string]error, noDevices 
 		}
 	}
 	maps.Copy(o.open, rules.Open)
-	for i := range p.Measures {
-		m := &p.Measures[i]
-		if m.What == "" || len(unseen) == 0 {
-			continue
-		}
-		for _, id := range p.VMsOf(m) {
-			if why := unseen[id]; why != "" {
-				o.open[m.Block] = fmt.Sprintf("VM %s: %s", id, why)
+	for _, id := range slices.Sorted(maps.Keys(unseen)) {
+		accounts := p.AccountsOf(id)
+		for i := range p.Measures {
+			m := &p.Measures[i]
+			if m.What != "" && (m.VM == id || slices.Contains(accounts, m.Account) || m.ForAllVMs() && !slices.Contains(m.Exempt, id)) {
+				o.open[m.Block] = fmt.Sprintf("VM %s: %s", id, unseen[id])
 				o.unseen = append(o.unseen, o.open[m.Block])
 			}
 		}

@@ -160,7 +160,7 @@ type Link struct {
 	Since time.Time // when it appeared; zero if it is older than all measures, or than this process
 }
 
-// VMsOf returns the ids of the VMs to which a measure applies, in order. Of an account's and of all VMs, it returns only the guests.
+// VMsOf returns the ids of the VMs to which a measure applies, in order. It is not for the measures of accounts.
 func (p *Plan[T]) VMsOf(m *Measure[T]) []string {
 	if m.VM != "" {
 		return []string{m.VM}
@@ -168,9 +168,6 @@ func (p *Plan[T]) VMsOf(m *Measure[T]) []string {
 	rest := p.ids
 	if rest == nil {
 		rest = slices.Sorted(maps.Keys(p.Guests))
-	}
-	if m.Account != "" {
-		return slices.DeleteFunc(slices.Clone(rest), func(id string) bool { return !slices.Contains(p.AccountsOf(id), m.Account) })
 	}
 	ids := make([]string, 0, len(rest))
 	for _, exempt := range m.Exempt {

@@ -124,3 +124,40 @@ func TestAStoppedRoutedVMHasItsFiltersWhereverItStarts(t *testing.T) {
 	b.block(fsm.Target{ToVM: "routed"}, fsm.Terms{From: sendersAt(b.Outside)})
 	b.check("before its node knows it", b.fromOutsideTo(b.Routed))
 }
+
+func TestAStoppedVMsFilterSparesTheNextHolderOfItsAddress(t *testing.T) {
+	b := newBed(t)
+	nic := fsm.NIC{MAC: fsm.MAC{2, 9}, Addresses: b.nics["routed"][0].Addresses}
+	for _, phase := range []fsm.Phase{fsm.PhaseRunning, fsm.PhaseStopped} {
+		b.fleet.Apply(fsm.ObserveVM{ID: "earlier", NICs: []fsm.NIC{nic}, Node: "n2", Phase: phase, Epoch: 1})
+	}
+	b.fleet.Apply(fsm.DeclareVM{ID: "earlier", Owner: "carol"})
+	b.block(fsm.Target{ToVM: "earlier"}, fsm.Terms{From: sendersAt(b.Outside)})
+	b.check("another VM has the address", b.fromOutsideTo())
+}
+
+func TestAVMThatTheHookHasStartedHasItsFiltersAfterABoot(t *testing.T) {
+	b := newBed(t)
+	nics := b.nics["bridged"]
+	delete(b.nics, "bridged")
+	b.fleet.Apply(fsm.ObserveVM{ID: "bridged", NICs: nics, Node: "n2", Phase: fsm.PhaseRunning, Epoch: 2})
+	b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{From: sendersAt(b.Outside)})
+	hook := b.options
+	hook.Now = time.Now
+	if err := newEnforcer().Start(t.Context(), hook, "bridged", nics); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := newEnforcer().Boot(t.Context(), hook.Kernel, hook.Dir); err != nil {
+		t.Fatal(err)
+	}
+	b.check("after a boot", b.fromOutsideTo(b.Blocked))
+}
+
+func TestAProtectedVMKeepsAFilterThatARestoreHasLost(t *testing.T) {
+	b := newBed(t)
+	b.fleet.Apply(fsm.PutProtected{VM: "bridged"})
+	backup := b.fleet.View()
+	b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{From: sendersAt(b.Outside)})
+	featuretest.Sync(t, b.Enforcer, featuretest.Current(backup, b.nics))
+	b.check("in a fleet that was set back", b.fromOutsideTo(b.Blocked))
+}

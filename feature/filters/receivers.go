@@ -23,21 +23,20 @@ type receiver struct {
 func (l *layout) addReceivers() {
 	local, elsewhere, taps := []jump(nil), make([]jump, 0, len(l.to.jumps)+1), l.tapsOfGuests()
 	for _, m := range l.plan.Members {
-		guest, here := l.plan.Guests[m.VM]
-		if !here {
-			for _, c := range m.Ahead {
-				if c.Key != restrict.ByInterface || !taps[c.Element] {
-					elsewhere = append(elsewhere, jumpOf(c, l.useReceiver(m, c.Key != restrict.ByMAC)))
-				}
-			}
-			continue
-		}
+		guest, first := l.plan.Guests[m.VM], len(local)
 		l.nics = append(l.nics, guest.Matches...)
-		first := len(local)
 		for _, c := range slices.Concat(guest.Matches, guest.AtBoot) {
 			l.chainOf[m.VM] = l.useReceiver(m, true)
 			if j := jumpOf(c, l.chainOf[m.VM]); !slices.Contains(local[first:], j) {
 				local = append(local, j)
+			}
+		}
+		if len(guest.AtBoot) > 0 { // a guest that libvirt's hook has added has none
+			continue
+		}
+		for _, c := range m.Ahead {
+			if c.Key != restrict.ByInterface || !taps[c.Element] {
+				elsewhere = append(elsewhere, jumpOf(c, l.useReceiver(m, c.Key != restrict.ByMAC)))
 			}
 		}
 	}

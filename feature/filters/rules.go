@@ -101,10 +101,8 @@ func (l *layout) tables(allVMs []string) []table.Table {
 // complete returns the table of a family with its base chain, which begins with some rules, and with the maps that it looks into. answers
 // accept the packets that only this family can tell to be answers.
 func (l *layout) complete(family table.Family, entry, answers []string) table.Table {
-	t, addresses := table.Table{Family: family, Chains: slices.Clone(l.Chains)}, []restrict.Key{restrict.ByIPv4, restrict.ByIPv6}
-	if family == table.Bridge {
-		addresses = append([]restrict.Key{restrict.ByMAC}, addresses...)
-	}
+	t := table.Table{Family: family, Chains: slices.Clone(l.Chains)}
+	addresses := map[table.Family][]restrict.Key{table.Bridge: {restrict.ByMAC}, table.Inet: {restrict.ByIPv4, restrict.ByIPv6}}[family]
 	ofInterfaces, toInterface := l.to.declare("to_", restrict.ByInterface, restrict.BySharedIPv4, restrict.BySharedIPv6)
 	ofAddresses, toAddress := l.to.declare("to_", addresses...)
 	t.Sets, entry = slices.Concat(l.Sets, ofInterfaces, ofAddresses), append(entry, toInterface...)
@@ -196,8 +194,10 @@ func (l *layout) addFilters() (entry []string) {
 func (l *layout) keepFormerLists() {
 	for block, f := range l.filters {
 		for former := f.former; former != nil; former = former.former {
-			if name := former.terms.List; name != "" && l.lists[name] == nil {
-				l.lists[name], l.Sets = former.list, append(l.Sets, former.list.sets...)
+			for _, set := range former.senders().sets {
+				if !slices.ContainsFunc(l.Sets, func(s table.Set) bool { return s.Name == set.Name }) {
+					l.Sets = append(l.Sets, set)
+				}
 			}
 			l.rules.Open[block], l.rules.Delayed = "its list is still being loaded", true
 			l.rules.ExpireAt(l.plan.Now)

@@ -15,6 +15,11 @@ func (d *Declaration) IsGradual(set string) bool {
 	return slices.ContainsFunc(d.gradual, func(at ruleset.NameIn) bool { return at.Name == set })
 }
 
+// HasGradualSetsOf reports whether d has the same gradual sets as another declaration, whatever their elements are.
+func (d *Declaration) HasGradualSetsOf(other *Declaration) bool {
+	return slices.Equal(d.gradual, other.gradual)
+}
+
 // Step returns what the next transaction makes of the tables that the kernel has: d, except that only about limit elements of gradual sets
 // change. anew is as for WriteDifference. done reports whether the result is known to be all of d.
 func (d *Declaration) Step(have *Declaration, anew bool, limit int) (next *Declaration, done bool) {
