@@ -19,7 +19,7 @@ func TestWhichCommandsBindABlockToTheHolder(t *testing.T) {
 		f.exits(cli.ExitOK, command)
 	}
 	f.apply("[blocks.standing]\ntarget.prefix = '198.18.7.7'\nreason = 'stays'\ndirection = 'in'")
-	f.Apply(fsm.DeclareVM{ID: "shop", Owner: "bob"})
+	f.ApplyAsStaff(fsm.DeclareVM{ID: "shop", Owner: "bob"})
 	f.writesNothing(cli.ExitOK, "config diff FILE")
 	vm, _ := f.View().VM("shop")
 	left := map[string]int{}
