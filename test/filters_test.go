@@ -48,6 +48,10 @@ func TestSlowFilters(t *testing.T) {
 
 	run("block add guest1 --port 22 --except-from 198.51.100.0/24 --wait", "closed for all of IPv6")
 	reaches("[22 80] [80] [80] [80]")
+	run("block edit b2 --except-from 203.0.113.0/24 --wait", "b2")
+	reaches("[80] [80] [80] [80]")
+	run("block edit b2 --except-from 2001:db8::/64 --port 80 --wait", "b2")
+	reaches("[22] [22 80] [80] [80]")
 	run("unblock b2 --wait", "lifted")
 
 	l.on(t, "node-1", "198.51.100.0/24\n2001:db8::/64\n", 0, "list", "put", "cn", "-")

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"strings"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -22,6 +23,9 @@ func filterWarning(v *fsm.View, b *fsm.Block) blockWarning {
 	case b.KeepsOutSenders():
 		return blockWarning{}
 	}
+	if ids := allowingMore(v, b); len(ids) > 0 {
+		return blockWarning{text: "the senders of filter " + strings.Join(ids, ", ") + " get in too, because allowed senders add up"}
+	}
 	has := func(family string) bool {
 		all := netip.MustParsePrefix(family)
 		return listed.Overlaps(all) || slices.ContainsFunc(b.Senders().Prefixes, all.Overlaps)
@@ -35,4 +39,14 @@ func filterWarning(v *fsm.View, b *fsm.Block) blockWarning {
 		return blockWarning{text: "only IPv6 addresses are named, so these ports are closed for all of IPv4"}
 	}
 	return blockWarning{}
+}
+
+// allowingMore returns the ids of the filters that open some ports of b to senders whom it does not name.
+func allowingMore(v *fsm.View, b *fsm.Block) (ids []string) {
+	for _, o := range filtersBeside(v, b) {
+		if v.AllowedSendersAddUp() && o.Target == b.Target && !o.KeepsOutSenders() && !o.Senders().Within(b.Senders()) {
+			ids = append(ids, o.ID)
+		}
+	}
+	return ids
 }
