@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/backup"
@@ -127,22 +128,32 @@ func (n *busyNode) invoice(ctx context.Context) error {
 // share returns the part of a limit that fits this node's number of VMs.
 func (n *busyNode) share(limit int) int { return limit * min(n.vmCount, busyVMs) / busyVMs }
 
-func (n *busyNode) putList(ctx context.Context, name string, size int, options client.ListPut) error {
+func (n *busyNode) putList(ctx context.Context, name string, size int) error {
 	var text bytes.Buffer
 	for _, p := range manyPrefixes(size) {
 		fmt.Fprintln(&text, p)
 	}
-	r, err := n.clients[0].PutList(ctx, name, &text, options)
-	if err == nil && len(r.Unconfirmed) > 0 {
-		err = fmt.Errorf("list %s is not confirmed by %v", name, r.Unconfirmed)
-	}
+	_, err := n.clients[0].PutList(ctx, name, &text, client.ListPut{})
 	return err
+}
+
+// putInForce adds a block, and waits until the kernel has it.
+func (n *busyNode) putInForce(ctx context.Context, r client.BlockRequest) error {
+	begin := time.Now()
+	w, err := n.clients[0].AddBlock(ctx, r, client.Write{})
+	if err != nil {
+		return err
+	}
+	return fleet.Until(ctx, 4*time.Minute, time.Second, func() error { // one request waits for at most a minute
+		_, err := n.untilConfirmed(ctx, begin, w.Block.ID)
+		return err
+	})
 }
 
 // addFilters adds as many filters as a fleet can have, and waits until they are in force. Half of them name a list of the largest size.
 func (n *busyNode) addFilters(ctx context.Context) error {
 	const filters, listed = 1_000, 250_000
-	if err := n.putList(ctx, country, n.share(listed), client.ListPut{}); err != nil {
+	if err := n.putList(ctx, country, n.share(listed)); err != nil {
 		return err
 	}
 	count := n.share(filters)
@@ -162,12 +173,7 @@ func (n *busyNode) addFilters(ctx context.Context) error {
 	if err := n.bulk(ctx, lines.Bytes(), count-1); err != nil {
 		return err
 	}
-	w, err := n.clients[0].AddBlock(ctx, filter(0), client.Write{})
-	if err != nil {
-		return err
-	}
-	_, err = n.untilConfirmed(ctx, time.Now(), w.Block.ID)
-	return err
+	return n.putInForce(ctx, filter(0))
 }
 
 // reloadFirewall replaces another program's table twice a second. It has a chain with ten rules for each VM.
@@ -191,8 +197,8 @@ func (n *busyNode) reloadFirewall(ctx context.Context) error {
 }
 
 func (n *busyNode) loadLargeList(ctx context.Context) error {
-	if _, err := n.blockedList(ctx); err != nil {
+	if err := n.putList(ctx, "large", n.share(listEntries)); err != nil {
 		return err
 	}
-	return n.putList(ctx, "bench", n.share(listEntries), client.ListPut{Force: true, Wait: true, Timeout: time.Minute})
+	return n.putInForce(ctx, client.BlockRequest{Target: client.Target{List: "large"}, Force: true})
 }
