@@ -1,6 +1,8 @@
 package ledger
 
 import (
+	"sync/atomic"
+
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/stored"
 	"github.com/palisade/palisade/feature/internal/usage"
@@ -18,6 +20,7 @@ type Reader struct {
 	cachedSums    *pageCache[closedSums]
 	cachedRates   *pageCache[pageRates]
 	cachedTallies *tallyCache
+	lastUsed      atomic.Pointer[quotaSums]
 }
 
 // NewReader returns the reader of a store. withOwn gives it exclusive access to the ledger that this node writes.

@@ -95,6 +95,13 @@ func (ts tallies) all(yield func(*tally) bool) {
 	}
 }
 
+// same reports whether two readings have the same closed part in memory, and equal open parts.
+func (ts tallies) same(other tallies) bool {
+	equal := func(a, b tally) bool { return a.vm == b.vm && a.owner == b.owner && slices.Equal(a.sums, b.sums) }
+	return len(ts.closed) == len(other.closed) && (len(ts.closed) == 0 || &ts.closed[0] == &other.closed[0]) &&
+		slices.EqualFunc(ts.open, other.open, equal)
+}
+
 // ofOpenVMs returns the tallies of the VMs that the open page has.
 func (ts tallies) ofOpenVMs() tallies {
 	some := tallies{open: ts.open}

@@ -51,7 +51,8 @@ type history struct {
 
 func newHistory(t *testing.T, seed uint64) *history {
 	t.Helper()
-	h := &history{t: t, random: rand.New(rand.NewPCG(seed, 1)), fleet: apitest.New(t), now: time.Date(2026, time.October, 20, 0, 0, 0, 0, time.UTC)}
+	h := &history{t: t, random: rand.New(rand.NewPCG(seed, 1)), fleet: apitest.New(t)}
+	h.now = time.Date(2026, time.October, 20, 0, 0, 0, 0, time.UTC)
 	h.fleet.Form()
 	node := featuretest.Node(h.fleet, feature.Node{DataDir: t.TempDir(), Now: func() time.Time { return h.now }})
 	store := node.Store(filestore.Spec{Name: "public-traffic"})
@@ -250,5 +251,22 @@ func TestClosedPagesAreAddedUpOnce(t *testing.T) {
 	h.now = h.now.AddDate(0, 0, 1)
 	if first := closed(); closed() != first {
 		t.Error("traffic in the open page has made the reader add up the closed ones again")
+	}
+}
+
+func TestAnAnswerIsReusedOnlyWithinItsPeriod(t *testing.T) {
+	h, id := newHistory(t, 1), state.AccountID("ann")
+	h.now = time.Date(2026, time.October, 31, 23, 59, 58, 0, time.UTC)
+	h.fleet.Apply(state.KindQuota.Put(id, state.Quota{Account: "ann"}, nil))
+	h.ledger.Add(state.RowKey{VM: "a", Owner: "ann", From: h.now.UnixMilli()}, bill.Traffic{Out: 7}, h.now, h.now)
+	var computed []*quotaSums
+	for _, want := range []uint64{7, 7, 0} {
+		if got := h.reader.Used(h.dir, UsedQuestion{}).Of[id].Out; got != want {
+			t.Errorf("at %v, %d bytes are used, want %d", h.now, got, want)
+		}
+		computed, h.now = append(computed, h.reader.lastUsed.Load()), h.now.Add(time.Second)
+	}
+	if computed[0] != computed[1] {
+		t.Error("the sums were computed again, although nothing had changed")
 	}
 }

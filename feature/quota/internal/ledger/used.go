@@ -1,6 +1,7 @@
 package ledger
 
 import (
+	"maps"
 	"time"
 
 	"github.com/palisade/palisade/feature/quota/internal/bill"
@@ -18,8 +19,20 @@ func (rd *Reader) Used(dir *filestore.Dir, question UsedQuestion) *UsedAnswer {
 	if err != nil {
 		return nil
 	}
-	return rd.used(all, question.Account, now)
+	if question.Account != "" {
+		return &UsedAnswer{rd.used(all, question.Account, now).of}
+	}
+	view, last := rd.Node.View(), rd.lastUsed.Load()
+	if last == nil || last.view != view || !last.valid.Has(now) || !last.from.same(all) {
+		last = rd.used(all, "", now)
+		rd.lastUsed.Store(last)
+		time.AfterFunc(keepUsed, func() { rd.lastUsed.CompareAndSwap(last, nil) })
+	}
+	return &UsedAnswer{maps.Clone(last.of)}
 }
+
+// keepUsed is how long an answer is kept for the next reports, of which a node with app hosts sends one a second. It holds on to its state.
+const keepUsed = 10 * time.Second
 
 // UsedLately is Used for only the VMs that the open page has. No other VM's traffic can grow. It returns nil if the ledger can't be read.
 func (rd *Reader) UsedLately(dir *filestore.Dir) *UsedAnswer {
@@ -28,12 +41,13 @@ func (rd *Reader) UsedLately(dir *filestore.Dir) *UsedAnswer {
 	if err != nil {
 		return nil
 	}
-	return rd.used(all.ofOpenVMs(), "", now)
+	return &UsedAnswer{rd.used(all.ofOpenVMs(), "", now).of}
 }
 
 // used adds up tallies for the quotas that an account owns, or for all if that is "".
-func (rd *Reader) used(from tallies, account string, now time.Time) *UsedAnswer {
-	s := quotaSums{reader: rd, view: rd.Node.View(), now: now, of: map[string]NodeSum{}}
+func (rd *Reader) used(from tallies, account string, now time.Time) *quotaSums {
+	s := &quotaSums{reader: rd, view: rd.Node.View(), now: now, from: from, of: map[string]NodeSum{}}
+	s.valid = bill.Period{Start: now, End: now.Add(keepUsed)}
 	accounts := map[string]*presentQuota{}
 	for t := range from.all {
 		if account != "" && t.owner != account && t.owner != "" { // a row without an owner can count for a later one
@@ -51,7 +65,7 @@ func (rd *Reader) used(from tallies, account string, now time.Time) *UsedAnswer 
 			}
 		}
 	}
-	return &UsedAnswer{s.of}
+	return s
 }
 
 // quotaSums collects one node's shares of the quotas.
@@ -59,6 +73,8 @@ type quotaSums struct {
 	reader *Reader
 	view   *fsm.View
 	now    time.Time
+	from   tallies
+	valid  bill.Period        // in which no quota begins another period
 	of     map[string]NodeSum // by the id of the quota
 }
 
@@ -74,6 +90,7 @@ func (s *quotaSums) load(id string) *presentQuota {
 	if !known {
 		return nil
 	}
+	s.valid.End = bill.Earlier(s.valid.End, q.PeriodAt(s.now).End)
 	return &presentQuota{q, q.KeyAt(s.now)}
 }
 
