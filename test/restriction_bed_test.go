@@ -19,24 +19,35 @@ import (
 	"github.com/palisade/palisade/test/nics"
 )
 
-// restrictionBed is a fleet in which one node has a victim and a bystander for every kind of restriction on every kind of NIC.
-type restrictionBed struct {
+// tapBed is a fleet whose guests are taps of package nics.
+type tapBed struct {
 	*lab
-	pairs nics.Pairs
 	hosts map[string]*nics.Node
 	node  string // on which the guests run
+}
+
+func newTapBed(t *testing.T, o fleet.Options, networks ...string) *tapBed {
+	t.Helper()
+	o.GuestsPerNode = -1
+	// These guests leave their node before the next one is asked, so nobody could say in which segment they were.
+	o.Config = "[move]\nmode = \"off\"\n"
+	b := &tapBed{lab: newLab(t, o), hosts: map[string]*nics.Node{}, node: "node-1"}
+	for _, n := range b.Nodes() {
+		b.hosts[n.Name] = nics.NewNode(t, testnet.OpenNamespace(t, n.Netns), networks...)
+	}
+	return b
+}
+
+// restrictionBed is a fleet in which one node has a victim and a bystander for every kind of restriction on every kind of NIC.
+type restrictionBed struct {
+	*tapBed
+	pairs nics.Pairs
 }
 
 func newRestrictionBed(t *testing.T, o fleet.Options) *restrictionBed {
 	t.Helper()
 	networks := []string{fsm.NetworkBridge, fsm.NetworkRouted, fsm.NetworkMacvtap}
-	o.GuestsPerNode = -1
-	// These guests leave their node before the next one is asked, so nobody could say in which segment they were.
-	o.Config = "[move]\nmode = \"off\"\n"
-	b := &restrictionBed{lab: newLab(t, o), pairs: nics.NewPairs(t, networks...), hosts: map[string]*nics.Node{}, node: "node-1"}
-	for _, n := range b.Nodes() {
-		b.hosts[n.Name] = nics.NewNode(t, testnet.OpenNamespace(t, n.Netns), networks...)
-	}
+	b := &restrictionBed{newTapBed(t, o, networks...), nics.NewPairs(t, networks...)}
 	b.plugGuests(t, "running")
 	b.awaitRunning(t)
 	eventuallyMeasures(t, "before any restriction", b.pairs.Free)
@@ -128,14 +139,14 @@ func (b *restrictionBed) awaitRunning(t *testing.T) {
 	b.awaitGuests(t, "runs", func(vm client.VM) bool { return vm.Node == b.node && vm.State == "running" && vm.Destination == "" })
 }
 
-func (b *restrictionBed) stopAgent(t *testing.T) {
+func (b *tapBed) stopAgent(t *testing.T) {
 	t.Helper()
 	if err := b.KillAgent(t.Context(), b.node, syscall.SIGTERM); err != nil {
 		t.Fatal(err)
 	}
 }
 
-func (b *restrictionBed) reboot(t *testing.T) {
+func (b *tapBed) reboot(t *testing.T) {
 	t.Helper()
 	b.stopAgent(t)
 	b.inside(t, b.node, "nft", "flush", "ruleset")
@@ -144,7 +155,7 @@ func (b *restrictionBed) reboot(t *testing.T) {
 }
 
 // startAgent does not wait until the node is ready, which it is not while its kernel keeps what a restored state lacks.
-func (b *restrictionBed) startAgent(t *testing.T) {
+func (b *tapBed) startAgent(t *testing.T) {
 	t.Helper()
 	if err := b.LaunchAgent(t.Context(), b.node); err != nil {
 		t.Fatal(err)

@@ -188,15 +188,15 @@ func (b *restrictionBed) survivesReinstall(t *testing.T) {
 	b.awaitRestricted(t)
 }
 
-// backUp makes a backup, and returns the command line that restores it.
-func (b *restrictionBed) backUp(t *testing.T) (restore []string) {
+// backUp makes a backup, and returns the command line that restores it on node-1.
+func (b *tapBed) backUp(t *testing.T) (restore []string) {
 	t.Helper()
 	file, passphrase := filepath.Join(b.Dir(), "fleet.age"), filepath.Join(b.Dir(), "backup.pass")
 	if err := os.WriteFile(passphrase, []byte("correct horse battery staple\n"), 0o600); err != nil {
 		t.Fatal(err)
 	}
 	b.palisade(t, "backup", "--out", file, "--passphrase-file", passphrase)
-	return []string{"restore", file, "--passphrase-file", passphrase, "--config", b.config(b.node)}
+	return []string{"restore", file, "--passphrase-file", passphrase, "--config", b.config("node-1")}
 }
 
 // survivesRestore restores a backup that has none of the restrictions.

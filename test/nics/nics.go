@@ -27,6 +27,16 @@ type Guest struct {
 	remote *Guest // the host behind the uplink of its node
 }
 
+// NewGuest returns a guest that belongs to no pair.
+func NewGuest(t *testing.T, id string, nic fsm.NIC) *Guest {
+	g := &Guest{NIC: nic, ID: id, fd: -1}
+	t.Cleanup(func() { closeTaps([]*Guest{g}) })
+	return g
+}
+
+// Remote returns the host behind the uplink of the guest's network, on the node into which the guest is plugged.
+func (g *Guest) Remote() *Guest { return g.remote }
+
 // Pair is a restricted VM, and a VM beside it that must not notice.
 type Pair struct {
 	Kind
@@ -90,6 +100,9 @@ type Node struct {
 	ovs     openvswitch.Switch
 }
 
+// Bridge is the name of the bridge of a Node.
+const Bridge = "cards"
+
 func routerMAC() fsm.MAC { return fsm.MAC{2, 0x77, 0, 0, 0, 1} }
 
 // NewNode adds networks to a namespace.
@@ -97,7 +110,7 @@ func NewNode(t *testing.T, ns testnet.Namespace, networks ...string) *Node {
 	t.Helper()
 	n := &Node{t: t, ns: ns, remotes: map[string]*Guest{}}
 	ns.Run("sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1")
-	n.ip("link add cards up type bridge")
+	n.ip("link add " + Bridge + " up type bridge")
 	var remotes []*Guest
 	for _, network := range networks {
 		r := &Guest{NIC: fsm.NIC{MAC: fsm.MAC{2, 0x77, 0, 0, 0, 9}, Tap: "up-" + network, Network: network, Addresses: RemoteAddresses()}}
@@ -132,7 +145,7 @@ func (n *Node) Plug(guests ...*Guest) {
 		commands = append(commands, set+" addrgenmode none", set+" up")
 		switch g.Network {
 		case fsm.NetworkBridge:
-			commands = append(commands, set+" master cards")
+			commands = append(commands, set+" master "+Bridge)
 		case fsm.NetworkOpenVSwitch:
 			ports = append(ports, "--", "add-port", "ovs0", g.Tap)
 		case fsm.NetworkRouted:

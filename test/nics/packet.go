@@ -3,6 +3,7 @@ package nics
 import (
 	"bytes"
 	"encoding/binary"
+	"net/netip"
 	"slices"
 
 	"golang.org/x/sys/unix"
@@ -60,18 +61,31 @@ func (p packet) frame(g *Guest, id uint64) []byte {
 	}
 	segment := slices.Concat(be16(p.port), be16(p.port), header, payload)
 	ethernet := slices.Concat(nextHop[:], from.MAC[:], []byte(p.tags))
+	family := 0
 	if p.ipv6 {
-		return slices.Concat(ethernet, be16(unix.ETH_P_IPV6), []byte{0x60, 0, 0, 0}, be16(len(segment)), []byte{protocol, 64},
-			sources[1].AsSlice(), to.Addresses[1].AsSlice(), segment)
+		family = 1
 	}
-	ip := slices.Concat([]byte{0x45, 0}, be16(20+len(segment)), []byte{0, 0, 0, 0, 64, protocol, 0, 0},
-		sources[0].AsSlice(), to.Addresses[0].AsSlice())
+	return append(ethernet, ipPacket(sources[family], to.Addresses[family], protocol, segment)...)
+}
+
+// ipPacket returns an EtherType, and a packet behind it.
+func ipPacket(source, destination netip.Addr, protocol byte, segment []byte) []byte {
+	addresses := slices.Concat(source.AsSlice(), destination.AsSlice())
+	if source.Is6() {
+		return slices.Concat(be16(unix.ETH_P_IPV6), []byte{0x60, 0, 0, 0}, be16(len(segment)), []byte{protocol, 64}, addresses, segment)
+	}
+	header := slices.Concat([]byte{0x45, 0}, be16(20+len(segment)), []byte{0, 0, 0, 0, 64, protocol, 0, 0}, addresses)
+	copy(header[10:], checksum(header))
+	return slices.Concat(be16(unix.ETH_P_IP), header, segment)
+}
+
+// checksum returns the Internet checksum of an even number of bytes.
+func checksum(data []byte) []byte {
 	sum := 0
-	for word := range slices.Chunk(ip, 2) {
+	for word := range slices.Chunk(data, 2) {
 		sum += int(binary.BigEndian.Uint16(word))
 	}
-	copy(ip[10:], be16(^(sum % 0xffff)))
-	return slices.Concat(ethernet, be16(unix.ETH_P_IP), ip, segment)
+	return be16(^(sum % 0xffff))
 }
 
 func (g *Guest) write(frame []byte) error {
@@ -82,21 +96,26 @@ func (g *Guest) write(frame []byte) error {
 
 // drain reads the frames that wait at a NIC, and counts them for their bursts.
 func (g *Guest) drain(bursts []*burst) {
+	g.read(func(id uint64) {
+		for _, b := range bursts {
+			if _, to := b.ends(b.guest); to == g && b.id == id {
+				b.arrived++
+			}
+		}
+	})
+}
+
+// read reads the frames that wait at a NIC, and passes on the ids of those that this package has sent.
+func (g *Guest) read(found func(id uint64)) {
 	var buffer [2048]byte
 	for {
 		n, err := unix.Read(g.fd, buffer[:])
 		if err != nil {
 			return
 		}
-		_, id, _ := bytes.Cut(buffer[:n], []byte(magic))
-		if len(id) != idBytes {
-			continue
-		}
-		g.ReceivedBytes += uint64(n)
-		for _, b := range bursts {
-			if _, to := b.ends(b.guest); to == g && b.id == binary.BigEndian.Uint64(id) {
-				b.arrived++
-			}
+		if _, id, _ := bytes.Cut(buffer[:n], []byte(magic)); len(id) == idBytes {
+			g.ReceivedBytes += uint64(n)
+			found(binary.BigEndian.Uint64(id))
 		}
 	}
 }
