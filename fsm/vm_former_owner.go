@@ -102,12 +102,16 @@ func (a *applier) leaveOwner(old, vm *VM) {
 		return
 	}
 	left := FormerOwner{Account: seller, LeftAt: a.Time(), LastBlock: a.lastBlock, Filtered: a.hasFilterAfter(old.Owner, 0)}
+	var kept []*Block
 	if isSale(old, vm) {
-		vm.HandedOver = a.index
-		for _, b := range slices.Concat(a.MovableFilters(old.ID), a.heldBlocks(old, seller)) {
-			if old.FormerOwnerOf(b) == "" {
-				left.Blocks = append(left.Blocks, b.originalID())
-			}
+		vm.HandedOver, kept = a.index, a.MovableFilters(old.ID)
+	}
+	if vm.Owner != "" { // also without a sale: by way of a platform's tenant, a VM can reach another account in two steps that are none
+		kept = slices.Concat(kept, a.heldBlocks(old, seller))
+	}
+	for _, b := range kept {
+		if old.FormerOwnerOf(b) == "" {
+			left.Blocks = append(left.Blocks, b.originalID())
 		}
 	}
 	vm.FormerOwners = a.afterReturn(old, withFormerOwner(a.recentOwners(old), left), vm.Owner)

@@ -253,6 +253,8 @@ func TestWhatAVMKeepsOfFormerOwners(t *testing.T) {
 		want  string
 	}{
 		"a debt's block ends":               {[]step{to("cy")}, "[b1 b2 b4] [b1 b2 b4]"},
+		"a tenant between two accounts":     {[]step{to(""), to("openstack:x"), to("cy")}, "[b1 b2 b4] [b2 b4]"},
+		"and the way back":                  {[]step{to("openstack:x"), to("ann")}, "[b1 b2 b4 b5] []"},
 		"the buyer's new filter stays":      {[]step{to("cy"), filter(Target{ToVM: "db"}), confirm}, "[b6] []"},
 		"and is asked about after a return": {[]step{to("cy"), filter(Target{ToVM: "db"}), to("ann")}, "[b1 b2 b4 b6] [b6]"},
 		"so is a new one of its account":    {[]step{to("cy"), filter(Target{ToAccount: "cy"}), to("ann")}, "[b1 b2 b4 b6] [b6]"},
