@@ -42,7 +42,9 @@ func sweepWrites() []operation {
 		{name: "ban an address", command: "block add 100.127.0.NUMBER --reason attack" + wait},
 		{name: "set a quota", command: "quota set OTHER 1TB"},
 		{name: "add an exemption", command: "exemption add OTHER --port tcp/25" + wait},
-		{name: "set an owner", command: "vm set OTHER --owner client-3"},
+		{ // the platform names the owners of the other VMs, so these can't be set
+			name: "set an owner", command: "vm set spare-NUMBER --owner client-3", prepare: before("vm set spare-NUMBER --create --owner client-2"),
+		},
 		{name: "set an account's name", command: "account set client-NUMBER --name Renamed"},
 		{name: "report one service", command: "billing report service.csv --by id --partial", prepare: writeOneService},
 		{name: "add an abuse report", command: "report add abuse.eml", prepare: writeAbuseReport},
