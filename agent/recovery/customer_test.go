@@ -245,3 +245,17 @@ func TestARestoreKeepsWhatAVMHasKeptOfFormerOwners(t *testing.T) {
 		}
 	}
 }
+
+func TestARestoreOfAnOlderFormatKeepsTheFilterOfAVMWhoseNewOwnerIsBlocked(t *testing.T) {
+	from := &fsm.Senders{Prefixes: []netip.Prefix{netip.MustParsePrefix("203.0.113.7/32")}}
+	history := []fsm.Op{
+		fsm.DeclareVM{ID: "vm2", Owner: "ann"}, fsm.AddBlock{Target: fsm.Target{ToVM: "vm2"}, Terms: fsm.Terms{From: from}},
+		fsm.AddBlock{Target: fsm.Target{Account: "bob"}}, fsm.DeclareVM{ID: "vm2", Owner: "bob", OwnerOnly: true, ByBilling: true},
+	}
+	now, _ := states(t, history, nil)
+	_, backup := statesInFormat(t, fsm.FormatOf(fsm.RestoreFormerOwners{})-1, history[:3], nil)
+	restore(t, now, backup)
+	if vm, _ := backup.view().VM("vm2"); vm.Owner != "bob" || len(backup.view().KeptBlocks(vm)) != 1 {
+		t.Errorf("the VM belongs to %s, and has the filters %v", vm.Owner, backup.view().FiltersOf(vm))
+	}
+}

@@ -45,6 +45,7 @@ func (c *comparison) vms() {
 			if len(lost.ops) == 1 && slices.ContainsFunc(lacks, isMAC) {
 				lost.Unkept = "it is not known where the VM runs; block it again when a node has reported it"
 			}
+			lost.ops = append(c.enableFormerOwners(vm), lost.ops...) // they may change the owner
 			c.out = append(c.out, lost)
 		}
 		if guard := c.guardOnVM(vm); guard != "" && restricted {
