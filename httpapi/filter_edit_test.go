@@ -4,6 +4,7 @@ import (
 	"net/netip"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
@@ -116,5 +117,28 @@ func TestExplainWithoutAReceiverKnowsWhichFiltersAreReplaced(t *testing.T) {
 	e := explained(t, s, "src=198.51.100.9&port=22")
 	if c := e.Connections[0]; len(c.Except) != 1 || !strings.Contains(c.Nodes[0].Why, "filter b3") || e.Nodes[0].Why != c.Nodes[0].Why {
 		t.Errorf("with another VM, the office meets %q, and the node says %q and %q", c.Except, c.Nodes[0].Why, e.Nodes[0].Why)
+	}
+}
+
+func TestAFilterThatReturnsShutsOutNoSenderOfANewerOne(t *testing.T) {
+	for action, away := range map[string]fsm.Unblock{"undo": {ID: "b1"}, "resume": {ID: "b1", Duration: time.Hour}} {
+		f := apitest.NewUpgraded(t, fsm.Format)
+		f.RunVM("vm-1", "web", "n1", "192.0.2.1")
+		f.Apply(fsm.DeclareVM{ID: "vm-1", Owner: "ann"})
+		s := newServer(t, f)
+		back := request{method: "POST", path: "/v1/blocks/b1/" + action, body: map[string]string{"resume": "{}"}[action]}
+		decode[wire.Block](t, s.do(t, allowSSH(toWeb, ofHotel, "")), 201)
+		f.ApplyAsStaff(away)
+		decode[wire.Block](t, s.do(t, allowSSH(toAnn, ofOffice, "")), 201)
+		if p := decode[wire.Problem](t, s.do(t, back), 409); !strings.Contains(p.Detail, "198.51.100.0/24, which filter b2 allows") {
+			t.Errorf("%s: %s", action, p.Detail)
+		}
+		forced := back
+		forced.path += "?force=true"
+		if overridden := s.do(t, forced).Header.Values(wire.HeaderOverridden); len(overridden) != 1 {
+			t.Errorf("%s: force overrides %q", action, overridden)
+		}
+		f.ApplyAsStaff(away)
+		decode[wire.Block](t, s.do(t, back), 200) // now the account's filter is the older one
 	}
 }

@@ -1,7 +1,9 @@
 package api
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
@@ -87,4 +89,38 @@ func (p *MistakeCheck) editRefusal(patch fsm.PatchBlock) *fsm.Error {
 		return nil
 	}
 	return p.shutsOut(patch, "force")
+}
+
+// returnObjections says whom a filter would shut out if an undo or an early end of its pause put it back in force. Only filters that were
+// written while it was away count: towards the others, it does what it did before.
+func (p *MistakeCheck) returnObjections(op fsm.Op) []string {
+	undo, _ := op.(fsm.UndoUnblock)
+	resume, _ := op.(fsm.ResumeBlock)
+	old, known := p.view.Block(cmp.Or(undo.ID, resume.ID))
+	if !known || !old.IsFilter() || !old.State.Over() && !old.Paused() {
+		return nil
+	}
+	res, _ := p.view.Try(fsm.Command{Actor: p.caller.Actor, Time: p.now, Op: op})
+	if res.Err != nil || res.Block.State != fsm.BlockActive {
+		return nil
+	}
+	without := p.view
+	if old.Paused() { // Find would take it to be in force already
+		without = p.view.After(fsm.Command{Actor: p.caller.Actor, Time: p.now, Op: fsm.LiftBlock{ID: old.ID}})
+	}
+	found := slices.DeleteFunc(shutout.Find(without, res.Block), func(l shutout.Lockout) bool { return l.Filter.Revision < old.Revision })
+	if len(found) == 0 {
+		return nil
+	}
+	return []string{lockoutText(p.view, res.Block, found)}
+}
+
+// returnRefusal refuses an op that has returnObjections.
+func (p *MistakeCheck) returnRefusal(op fsm.Op) *fsm.Error {
+	reasons := p.returnObjections(op)
+	if len(reasons) == 0 {
+		return nil
+	}
+	const advice = "; to shut them out, give force. To keep both, add a new filter that lets them in"
+	return &fsm.Error{Code: fsm.CodeTooMany, Field: "id", Detail: reasons[0] + advice}
 }

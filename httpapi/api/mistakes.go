@@ -93,6 +93,9 @@ func (p *MistakeCheck) Refusal(op fsm.Op, force bool, fields func() Fields) *wir
 	} else if canWiden(op) {
 		refused = p.wideningRefusal(op, force && p.caller.Scope != fsm.ScopeBilling)
 	}
+	if refused == nil && !force {
+		refused = p.returnRefusal(op)
+	}
 	if refused == nil {
 		return nil
 	}

@@ -55,7 +55,7 @@ func (p *MistakeCheck) Overridden(op fsm.Op, force bool) []string {
 	if !force || !canWiden(op) {
 		return nil
 	}
-	var reasons []string
+	reasons := p.returnObjections(op)
 	if refused := p.widens(op); refused != nil {
 		reasons = append(reasons, refused.Detail)
 	}

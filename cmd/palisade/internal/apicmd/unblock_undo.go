@@ -11,7 +11,7 @@ import (
 // BlockUndoCmd takes back an unblock.
 type BlockUndoCmd struct {
 	ID    string `arg:"" names:"unblocked" help:"Id of the block, for example b17."`
-	Force bool   `help:"Do it even if the block then cuts off an administrator."`
+	Force bool   `help:"Do it even if the block then cuts off an administrator, or senders that a newer filter allows."`
 	Waiting
 }
 
