@@ -268,6 +268,7 @@ func (l *loader) update(ctx context.Context, name string, f *feed, now time.Time
 		return nil
 	}
 	f.followUse(l.node.View().UseOfList(name), now)
+	list, old = l.guardStored(ctx, f, list, old)
 	if f.waiting == nil || !f.ask.After(now) {
 		if f.waiting == nil && (list.Revision != f.revision || f.source.OutsideOnly) {
 			f.etag, f.modified = "", "" // the list, or the fleet's addresses, may have changed: load it even if the feed is as it was
@@ -315,6 +316,22 @@ func (f *feed) followUse(use fsm.ListUse, now time.Time) {
 	if f.waiting == nil {
 		f.ask, f.etag, f.modified = now, "", ""
 	}
+}
+
+// guardStored runs leaveOut on the content that a list has, if that may date from a time when the list only allowed. The source may be
+// down, or its content may be refused. It returns the list as it is afterwards.
+func (l *loader) guardStored(ctx context.Context, f *feed, list *fsm.List, old fsm.PrefixSet) (*fsm.List, fsm.PrefixSet) {
+	if f.onlyAllows || f.content != nil && !f.useChanged || list.Origin != list.Source.URL {
+		return list, old
+	}
+	set, _ := leaveOut(l.node.View(), list, old, l.servers.ofFleet(ctx))
+	if _, err := l.replace(ctx, list, old, set); err != nil {
+		l.node.Log.Warn("a list still has addresses that must not be dropped", "list", list.Name, "err", err)
+	}
+	if stored, content, ok := l.node.View().List(list.Name); ok && stored.Source == list.Source {
+		return stored, content
+	}
+	return list, old
 }
 
 // pause returns for how long the source is not asked again after an attempt.

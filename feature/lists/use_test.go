@@ -74,6 +74,27 @@ func TestANewLeaderLoadsAFeedAgainOnlyIfItsUseChanges(t *testing.T) {
 	}
 }
 
+func TestAListThatBeginsToDropLosesOurVMsWhileItsSourceIsDown(t *testing.T) {
+	for _, handover := range []bool{true, false} {
+		b := newBed(t)
+		b.apply(fsm.DeclareVM{ID: "web", Addresses: []netip.Prefix{netip.MustParsePrefix("198.18.0.21/32")}})
+		b.describe(fsm.ListSource{URL: b.server.URL, Interval: time.Hour, MaxBytes: 1 << 20, OutsideOnly: true})
+		b.apply(sshOnlyFromFeed())
+		if got := b.step(0, 200, "198.18.0.0/16\n203.0.113.9"); len(got) != 2 {
+			t.Fatalf("the list allows %v: %s", got, b.failure())
+		}
+		if handover {
+			b.apply(fsm.PutNode{Node: fsm.Node{ID: "n1"}})
+		}
+		b.succeed(b.loader)
+		b.apply(fsm.LiftBlock{ID: "b1"})
+		b.apply(filterForAllVMs())
+		if got := b.step(time.Second, 503, ""); !slices.Equal(got, []string{"203.0.113.9/32"}) || b.loader.Problem() == "" {
+			t.Errorf("handover %t: the list drops %v, and the problem is %q", handover, got, b.loader.Problem())
+		}
+	}
+}
+
 func TestAFilterForAllVMsHasTheGuardsOfAList(t *testing.T) {
 	f := apitest.NewUpgraded(t, fsm.Format)
 	a := newAPI(t, f)
