@@ -45,7 +45,7 @@ func (l *lack) any() bool { return len(l.blocks) > 0 || len(l.ops) > 0 || len(l.
 // missing returns what a new VM (heir) lacks of the VM that it replaces (gone). If both have owners and these differ, the new VM belongs to
 // another customer and lacks nothing. What is set for the new VM already is never replaced.
 func (b *belongings) missing(gone, heir *fsm.VM) (l lack) {
-	if otherCustomer(gone, heir) {
+	if otherCustomer(b.view, gone, heir) {
 		return l
 	}
 	l.blocks = slices.Collect(b.view.OpenOn(fsm.Target{VM: gone.ID}))
@@ -86,15 +86,19 @@ func (b *belongings) permissions(vm *fsm.VM) (names []string) {
 func (b *belongings) matters(gone, heir *fsm.VM) bool {
 	lacks := b.missing(gone, heir)
 	hasHome := slices.ContainsFunc(objects.OfLife(b.view, gone.ID), func(o fsm.ObjectRef) bool { return !isSetting(o.Kind) })
-	return lacks.any() || hasHome && !otherCustomer(gone, heir)
+	return lacks.any() || hasHome && !otherCustomer(b.view, gone, heir)
 }
 
-// otherCustomer reports whether two VMs have different owners. An owner who was removed still counts. If the first VM has kept
+// otherCustomer reports whether two VMs have different owners. An owner who was removed still counts. If the first VM has kept open
 // blocks of the second one's owner, its own may be a mistake.
-func otherCustomer(a, b *fsm.VM) bool {
+func otherCustomer(view *fsm.View, a, b *fsm.VM) bool {
 	ofA, ofB := cmp.Or(a.Owner, a.LastOwner), cmp.Or(b.Owner, b.LastOwner)
-	mistaken := slices.ContainsFunc(a.FormerOwners, func(f fsm.FormerOwner) bool { return f.Account == ofB && len(f.Blocks) > 0 })
-	return ofA != "" && ofB != "" && ofA != ofB && !mistaken
+	if ofA == "" || ofB == "" || ofA == ofB {
+		return false
+	}
+	wasOfB := slices.ContainsFunc(a.FormerOwners, func(f fsm.FormerOwner) bool { return f.Account == ofB }) // KeptBlocks costs more
+	isOfB := func(kept *fsm.Block) bool { return kept.Target.ToAccount == "" && a.FormerOwnerOf(kept) == ofB }
+	return !wasOfB || !slices.ContainsFunc(view.KeptBlocks(a), isOfB)
 }
 
 // declare adds the fields of the VM itself to a lack.

@@ -122,6 +122,7 @@ func TestAPrivateAddressMakesNoSuccessor(t *testing.T) {
 }
 
 func TestOnlyTwoKnownOwnersCanDiffer(t *testing.T) {
+	view := fsmtest.New(t).View()
 	for _, c := range []struct {
 		a, b fsm.VM
 		want bool
@@ -131,7 +132,7 @@ func TestOnlyTwoKnownOwnersCanDiffer(t *testing.T) {
 		{fsm.VM{Owner: "ann"}, fsm.VM{Owner: "ann"}, false},
 		{fsm.VM{}, fsm.VM{Owner: "bob"}, false},
 	} {
-		if otherCustomer(&c.a, &c.b) != c.want || otherCustomer(&c.b, &c.a) != c.want {
+		if otherCustomer(view, &c.a, &c.b) != c.want || otherCustomer(view, &c.b, &c.a) != c.want {
 			t.Errorf("the owners %q (before: %q) and %q: want %t in both orders", c.a.Owner, c.a.LastOwner, c.b.Owner, c.want)
 		}
 	}

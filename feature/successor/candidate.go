@@ -69,12 +69,12 @@ func (p *planner) followsBySetting(same []string) bool {
 
 // unrelated reports whether a new VM is another customer's. same is what both VMs have in common.
 func (p *planner) unrelated(gone, vm *fsm.VM, same []string) bool {
-	if otherCustomer(gone, vm) {
+	if otherCustomer(p.view, gone, vm) {
 		return true
 	}
 	passedToAnother := slices.ContainsFunc(shared.PossiblePredecessors(p.view, vm.ID), func(id string) bool {
 		between, known := p.view.VM(id) // it has had the name or address in the meantime
-		return known && between.GoneAt.After(gone.GoneAt) && otherCustomer(gone, between)
+		return known && between.GoneAt.After(gone.GoneAt) && otherCustomer(p.view, gone, between)
 	})
 	return (passedToAnother || otherClient(p.view, gone, vm)) && !p.escapes(gone, vm, same) && !p.restored(gone, vm, same)
 }

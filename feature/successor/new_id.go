@@ -94,7 +94,8 @@ func (p *planner) reviseSource(o *fsm.Object, f former, source *fsm.VM) fsm.Op {
 	heir, _ := p.view.VM(f.VM)
 	overdue := p.now.Sub(f.Since) > remembered // the heir is not new any more, so it would not be noted again
 	switch {
-	case f.State == stateDeclined && overdue, f.State != stateFollowed && !isThere(heir), f.State == stateAsked && otherCustomer(source, heir):
+	case f.State == stateDeclined && overdue, f.State != stateFollowed && !isThere(heir),
+		f.State == stateAsked && otherCustomer(p.view, source, heir):
 		return kindFormer.Delete(o.ID, o.Revision)
 	case source.State == fsm.VMGone:
 		f.Gone = source.GoneAt

@@ -83,6 +83,9 @@ func keptUnconfirmed(view *fsm.View, vm *fsm.VM) (from, kept []string) {
 			kept = append(kept, "block "+b.ID+" on "+b.Target.String())
 		}
 	}
+	for _, o := range objects.KeptSettings(view, vm) {
+		from, kept = appendOnce(from, vm.Sale.Seller), append(kept, o.Kind+" "+o.ID)
+	}
 	return from, kept
 }
 

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
@@ -89,4 +90,58 @@ func TestAReinstalledVMKeepsTheFiltersOfAFormerOwner(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAPolicyThatBlocksOutlastsAnOwnerFromThePlatformUntilStaffDecide(t *testing.T) {
+	settle := func(same bool) func(*bed) {
+		return func(b *bed) {
+			b.ApplyAsStaff(fsm.DeclareVM{ID: "web", Owner: "bob", OwnerOnly: true, SameCustomer: same, NewCustomer: !same})
+		}
+	}
+	for name, c := range map[string]struct {
+		then func(*bed)
+		ends bool
+	}{
+		"a correction":      {func(b *bed) { b.tag("web", "ann") }, false},
+		"the same customer": {settle(true), false},
+		"a new customer":    {settle(false), true},
+		"a sale by staff":   {func(b *bed) { b.ApplyAsStaff(fsm.DeclareVM{ID: "web", Owner: "cy", OwnerOnly: true}) }, true},
+	} {
+		run(t, func(b *bed) {
+			ended := func(id string) bool {
+				o, _ := shared.Policies.Object(b.View(), id)
+				return shared.Policies.Orphaned(b.View(), o)
+			}
+			b.see("web", "web", 1, "192.0.2.1")
+			b.tag("web", "ann")
+			b.Apply(shared.Policies.Put("strict", shared.Policy{VM: "web", Mode: "act", Steps: []shared.PolicyStep{{Kind: "drop"}}}, nil))
+			b.Apply(shared.Policies.Put("lenient", shared.Policy{VM: "web", Mode: "tell"}, nil))
+			b.tag("web", "bob")
+			b.wantQuestion("VM web went from ann to bob without a person's confirmation, and has kept policy strict")
+			c.then(b)
+			b.wantQuestion("")
+			if ended("strict") != c.ends || !ended("lenient") {
+				b.t.Errorf("after %s, the strict policy has ended: %t; the lenient one: %t", name, ended("strict"), ended("lenient"))
+			}
+		})
+	}
+}
+
+func TestOnlyAnOpenBlockOfTheSellerPutsASaleInDoubt(t *testing.T) {
+	run(t, func(b *bed) {
+		b.see("old", "web", 1, "192.0.2.1")
+		b.tag("old", "ann")
+		own := b.filter(fsm.Target{ToVM: "old"})
+		b.tag("old", "bob")
+		differs := func() bool {
+			sold, _ := b.View().VM("old")
+			return otherCustomer(b.View(), sold, &fsm.VM{Owner: "ann"})
+		}
+		if differs() {
+			b.t.Error("the VM has ann's filter, but is certainly another customer's")
+		}
+		if b.Apply(fsm.LiftBlock{ID: own}); !differs() {
+			b.t.Error("ann's next VM can inherit from bob's, although her filter is over")
+		}
+	})
 }

@@ -27,7 +27,7 @@ func (p *planner) passedOn(gone *fsm.VM, f former) (next former, passed bool) {
 			continue
 		}
 		declined := f.State == stateDeclined && f.VM == heir.ID
-		if declined || otherCustomer(gone, heir) || len(newClients(p.view, gone, heir)) > 0 {
+		if declined || otherCustomer(p.view, gone, heir) || len(newClients(p.view, gone, heir)) > 0 {
 			continue
 		}
 		next = f

@@ -23,7 +23,7 @@ func (s *Shared) WarnOfOwnerChange(ctx context.Context, before *fsm.View, op fsm
 	}
 	former := cmp.Or(old.Owner, old.LastOwner)
 	changes := former != "" && out.Owner != former && out.Owner != old.ConfirmedOwner()
-	settles := (op.SameCustomer || op.NewCustomer) && len(before.KeptBlocks(old)) > 0
+	settles := (op.SameCustomer || op.NewCustomer) && len(before.KeptBlocks(old))+len(objects.KeptSettings(before, old)) > 0
 	if !changes && !settles {
 		return
 	}

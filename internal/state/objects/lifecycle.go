@@ -17,7 +17,7 @@ func (k *Info) Orphaned(view *fsm.View, o *fsm.Object) bool {
 	l, owner := k.Lifecycle, k.Owner(o)
 	if owner.VM != "" {
 		vm, known := view.VM(owner.VM)
-		sold := known && vm.Sale != nil && o.Revision < vm.Sale.Index
+		sold := known && vm.Sale != nil && o.Revision < vm.Sale.Index && (!owner.Restricts || !mayBeSameCustomer(vm))
 		otherOwner := known && vm.Owner != owner.VMAccount
 		if l.EndsWithVM && !known || l.EndsOnSale && sold || l.EndsWithOwner && otherOwner {
 			return true
@@ -28,6 +28,22 @@ func (k *Info) Orphaned(view *fsm.View, o *fsm.Object) bool {
 		return !known || l.EndsWithBlock && b.State.Over()
 	}
 	return false
+}
+
+// mayBeSameCustomer reports whether a VM's last sale came from the platform, and staff have not said since that the customer is new.
+func mayBeSameCustomer(vm *fsm.VM) bool {
+	return vm.SoldByPlatform && !vm.Sale.ByBilling && (vm.HandedOver == vm.Sale.Index || len(vm.FormerOwners) > 0)
+}
+
+// KeptSettings returns the settings that a VM has kept through a sale by the platform. Staff must decide about them.
+func KeptSettings(view *fsm.View, vm *fsm.VM) []*fsm.Object {
+	if vm.Sale == nil || !slices.ContainsFunc(vm.FormerOwners, func(f fsm.FormerOwner) bool { return f.Account == vm.Sale.Seller }) {
+		return nil
+	}
+	return slices.DeleteFunc(SettingsOf(view, vm.ID), func(o *fsm.Object) bool {
+		kind, _ := Lookup(o.Kind)
+		return !kind.Lifecycle.EndsOnSale || o.Revision >= vm.Sale.Index || kind.Orphaned(view, o)
+	})
 }
 
 // Expiry returns when an object ends by its time; zero if it never does.

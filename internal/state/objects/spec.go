@@ -57,6 +57,8 @@ type Owner struct {
 	VM, Account, Block, App string
 	VMAccount               string    // the account that had the VM when the object was made; see Lifecycle.EndsWithOwner
 	Until                   time.Time // when the object stops to apply
+	// Restricts says that blocks may end with the object. It then outlasts a sale by the platform, which may be a mistake.
+	Restricts bool
 }
 
 // Lifecycle says what happens to an object when its Owner changes. By default, nothing does.

@@ -68,8 +68,10 @@ type PolicyStep struct {
 
 // Policies are written by feature/response.
 var Policies = objects.Declare(objects.Spec[Policy]{
-	Name:      "policy",
-	Owner:     func(_ string, p *Policy) objects.Owner { return objects.Owner{VM: p.VM, Account: p.Account} },
+	Name: "policy",
+	Owner: func(_ string, p *Policy) objects.Owner {
+		return objects.Owner{VM: p.VM, Account: p.Account, Restricts: p.VM != "" && p.Mode != "tell" && len(p.Steps) > 0}
+	},
 	Lifecycle: objects.Lifecycle{FollowsReinstall: true, EndsWithVM: true, EndsOnSale: true},
 	Restore: &objects.Restore[Policy]{
 		Title: func(id string, _ *Policy, o objects.Owner) string { return "policy " + id + " of " + o.String() },
