@@ -28,17 +28,17 @@ func newPageSwitch(show func(context.Context, bool)) *pageSwitch {
 func (s *pageSwitch) set(wanted bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.wanted == wanted || s.show == nil {
+	if s.show == nil || !wanted && !s.wanted {
 		return
 	}
-	s.wanted = wanted
-	if s.pending == nil {
+	if s.wanted != wanted && s.pending == nil {
 		s.pending = make(chan struct{})
 	}
-	loop.Wake(s.wake)
+	s.wanted = wanted
+	loop.Wake(s.wake) // also if it is open already, because the page may have lost its port
 }
 
-// run calls show after each change, until ctx ends.
+// run calls show after each call of set that may need it, until ctx ends.
 func (s *pageSwitch) run(ctx context.Context) {
 	for {
 		select {

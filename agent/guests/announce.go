@@ -129,6 +129,10 @@ func announce(tap string, mac fsm.MAC, ifDue condition) error {
 	} else if bridge.Type() != "bridge" {
 		return nil
 	}
+	due := false // the lookups can have waited for seconds
+	if err := ifDue(func() error { due = true; return nil }); err != nil || !due {
+		return err
+	}
 	// A bridge does not learn addresses from frames that the host itself sends through it.
 	if err := netlink.NeighSet(&netlink.Neigh{
 		LinkIndex: port.Attrs().Index, Family: unix.AF_BRIDGE, HardwareAddr: mac[:],

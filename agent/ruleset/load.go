@@ -36,8 +36,8 @@ type Options struct {
 	Guards []netip.Prefix // protected prefixes, which are never blocked
 	// Empty is called before blocks are loaded, if the kernel does not have them; may be nil.
 	Empty func()
-	// Others loads the remaining tables. It is called after blocks are in force, so it delays none, and again by the next Load if this one
-	// is cut short. It may be nil.
+	// Others loads the remaining tables. It is called after the ordinary blocks and before the lists, which can take longest, and again by
+	// the next Load if this one is cut short. It may be nil.
 	Others func()
 	Logger *slog.Logger
 }

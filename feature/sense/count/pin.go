@@ -19,6 +19,9 @@ import (
 func (m *Meter) PinIn(dir string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	if m.method != byTCX { // there are no links
+		return nil
+	}
 	if err := checkPinDir(dir); err != nil {
 		return err
 	}
