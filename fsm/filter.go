@@ -18,7 +18,7 @@ const (
 	MaxSenderPrefixes  = 32 // in one block
 	maxFiltersOfTarget = 16
 	// MaxFilters limits those in the fleet, without the filters of archived VMs. Each change costs a node time in proportion to them.
-	MaxFilters = 5000
+	MaxFilters = 2000
 	// MaxListedSenders limits the prefixes in all lists that filters name as their senders. Each list counts once.
 	MaxListedSenders = 250_000
 )
@@ -198,12 +198,19 @@ func (a *applier) checkSenders(b *Block) *Error {
 
 func (s *state) roomForFilter(t Target) *Error {
 	var onTarget, all int
-	for b := range s.Filters() {
-		if b.Target == t {
+	for b := range s.OpenOn(t) {
+		if b.IsFilter() {
 			onTarget++
 		}
-		if _, archived := table.Get(&s.archived, []byte(b.Target.ToVM)); !archived {
-			all++
+	}
+	for range s.Filters() {
+		all++
+	}
+	if all >= s.filterLimit() { // only then is it worth a lookup for each
+		for b := range s.Filters() {
+			if _, archived := table.Get(&s.archived, []byte(b.Target.ToVM)); archived {
+				all--
+			}
 		}
 	}
 	switch {
@@ -218,9 +225,9 @@ func (s *state) roomForFilter(t Target) *Error {
 // roomForListedSenders refuses a list with this content as senders, if it does not fit beside the other lists that filters name.
 // edited is the id of a filter whose present list does not count, or "".
 func (s *state) roomForListedSenders(field, name string, set PrefixSet, edited string) *Error {
-	total, counted := set.n, map[string]bool{name: true}
+	total, counted := set.n, map[string]bool{}
 	for b := range s.Filters() {
-		if other := b.SenderList(); !counted[other] && b.ID != edited {
+		if other := b.SenderList(); other != "" && other != name && !counted[other] && b.ID != edited {
 			content, _ := table.Get(&s.contents, []byte(other))
 			total, counted[other] = total+content.n, true
 		}

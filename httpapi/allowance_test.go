@@ -85,7 +85,7 @@ func TestEachCallerHasAnAllowance(t *testing.T) {
 		"small quotas":  {func(i int) fsm.Op { return fsm.PutObject{Kind: fsm.ObjectQuota, ID: strconv.Itoa(i)} }, 20_000, many},
 		"later ends":    {func(int) fsm.Op { return fsm.Unblock{ID: short.ID, At: time.Now(), Note: note} }, 4096, 16_384},
 		"grace periods": {func(int) fsm.Op { return fsm.Unblock{ID: short.ID, Duration: time.Hour} }, 20_000, 20_000},
-		"filters":       {filter, 600, 600},
+		"filters":       {filter, 1200, 1200},
 		"unblocks":      {func(int) fsm.Op { return fsm.Unblock{ID: short.ID, Note: note} }, many, many},
 		"lifts":         {func(int) fsm.Op { return fsm.LiftBlock{ID: short.ID} }, many, many},
 	} {

@@ -23,8 +23,8 @@ const (
 	// or objectsPerVM if that is more.
 	objectsPercentForBilling, objectsPerVM = 95, 2
 
-	// The fleet has room for 1,000 filters. Operators leave a part of it to each other, and to admins and policies.
-	filtersOfOperator, filtersForOperators = 600, 800
+	// Operators leave a part of the room for filters to each other, and to admins and policies.
+	filtersOfOperator, filtersForOperators = fsm.MaxFilters * 6 / 10, fsm.MaxFilters * 8 / 10
 
 	// Operators can declare VMs and addresses while the fleet has fewer than these.
 	vmsForOperators, addressesForOperators = 200_000, 1_000_000

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/backup"
@@ -152,13 +153,13 @@ func (n *busyNode) putInForce(ctx context.Context, r client.BlockRequest) error 
 
 // addFilters adds as many filters as a fleet can have, and waits until they are in force. Half of them name a list of the largest size.
 func (n *busyNode) addFilters(ctx context.Context) error {
-	const filters, listed = 1_000, 250_000
+	const filters, listed = fsm.MaxFilters, fsm.MaxListedSenders
 	if err := n.putList(ctx, country, n.share(listed)); err != nil {
 		return err
 	}
 	count := n.share(filters)
 	filter := func(i int) client.BlockRequest {
-		r := client.BlockRequest{Target: client.Target{ToVM: vmID(i / 2)}, From: &wire.Peers{List: country}}
+		r := client.BlockRequest{Target: client.Target{ToVM: vmID(i * busyVMs / filters)}, From: &wire.Peers{List: country}}
 		if i%2 == 1 {
 			r.From = &wire.Peers{Prefixes: []string{fmt.Sprintf("100.65.%d.%d", i>>8, i&255)}}
 		}
