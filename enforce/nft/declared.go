@@ -33,6 +33,9 @@ type Table struct {
 	gradualWrites uint64        // the number of transactions that have changed gradual sets
 }
 
+// stagedRules is how many rules of new chains a transaction has, so that an urgent change waits only some milliseconds for it.
+const stagedRules = 300
+
 // smallTable is the number of rules and elements that can be read in a few hundredths of a second.
 const smallTable = 3000
 
@@ -119,7 +122,7 @@ func (t *Table) bring(ctx context.Context, want *featurelayout.Declaration) (cur
 		return next, done, nil
 	}
 	var problem string
-	if known && (isLarge(next) || featurelayout.SameSets(from, to)) {
+	if known && chainsIn(to) <= fewChains && (isLarge(next) || featurelayout.SameSets(from, to)) {
 		problem, err = t.compareChains(ctx, from.Tables, to.Tables)
 	} else {
 		_, problem, err = t.compare(ctx, next, false)
@@ -131,6 +134,16 @@ func (t *Table) bring(ctx context.Context, want *featurelayout.Declaration) (cur
 		return nil, false, err
 	}
 	return next, done, nil
+}
+
+// fewChains is the number of chains up to which it is quicker to ask for each, although the kernel searches all chains for it.
+const fewChains = 200
+
+func chainsIn(d *featurelayout.Declaration) (n int) {
+	for _, t := range d.Tables {
+		n += len(t.Chains)
+	}
+	return n
 }
 
 // compareChains reads back the chains whose rules differ between two rulesets, and returns the first that is not as wanted.
@@ -155,13 +168,26 @@ func (t *Table) compareChains(ctx context.Context, before, want ruleset.Ruleset)
 // write commits the difference between two declarations, and asks the kernel for the elements that it has changed.
 func (t *Table) write(ctx context.Context, have, want *featurelayout.Declaration, anew bool) (wrote bool, err error) {
 	w := t.writer()
-	queries, err := featurelayout.WriteDifference(w, have, want, anew)
-	if err != nil || w.Len() == 0 {
-		return false, err
+	commit := func() error {
+		if w.Len() == 0 {
+			return nil
+		}
+		wrote = true
+		t.writes.Add(1)
+		defer t.writes.Add(1)
+		defer w.Reset()
+		return t.commitSure(ctx, &w.Batch)
 	}
-	t.writes.Add(1)
-	defer t.writes.Add(1)
-	if err := t.commitSure(ctx, &w.Batch); err != nil {
+	if !anew {
+		if have, err = featurelayout.Stage(w, have, want, stagedRules, commit); err != nil {
+			return false, err
+		}
+	}
+	queries, err := featurelayout.WriteDifference(w, have, want, anew)
+	if err == nil {
+		err = commit()
+	}
+	if err != nil || !wrote {
 		return false, err
 	}
 	return true, t.confirm(ctx, queries)

@@ -90,7 +90,8 @@ func TestALargeTableIsCheckedBesideItsChanges(t *testing.T) {
 	ns := newNetNS(t)
 	k := openTable(t, ns, "x")
 	declare := func(port int) table.Table {
-		large := table.Table{Family: table.Inet, Chains: []table.Chain{{Name: "changing", Rules: []string{fmt.Sprintf("tcp dport %d drop", port)}}}}
+		changing := table.Chain{Name: "changing", Rules: []string{fmt.Sprintf("tcp dport %d drop", port)}}
+		large := table.Table{Family: table.Inet, Chains: []table.Chain{changing}}
 		for i := range smallTable {
 			large.Chains = append(large.Chains, table.Chain{Name: fmt.Sprint("c", i), Rules: []string{"counter drop"}})
 		}
@@ -107,6 +108,9 @@ func TestALargeTableIsCheckedBesideItsChanges(t *testing.T) {
 		return k.Check(t.Context())
 	}
 	apply(1)
+	if transactions := k.writes.Load() / 2; transactions < smallTable/stagedRules {
+		t.Errorf("%d rules were written in %d transactions", smallTable, transactions)
+	}
 	ns.Run("nft", "add table inet other")
 	for port := 2; port < 20; port++ {
 		if err := check(); err != nil {
