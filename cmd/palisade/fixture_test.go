@@ -6,6 +6,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
@@ -85,7 +86,7 @@ func TestBootLoadsTheRestrictionsOfEveryRelease(t *testing.T) {
 					t.Errorf("%s names guest1, or an interface from before the boot:\n%s", table, rules)
 				}
 			}
-			if release == "format-18" || release == "0.11" {
+			if slices.Contains([]string{"format-18", "0.11", "format-19"}, release) {
 				rules := ns.Run("nft", "list", "table", "bridge", "palisade_peers")
 				if !strings.Contains(rules, "ip saddr 198.18.20.7") || !strings.Contains(rules, restricted) ||
 					!strings.Contains(rules, "198.18.22.0") {
