@@ -21,11 +21,12 @@ const (
 	ofOffice, ofHotel = `"198.51.100.0/24"`, `"203.0.113.7"`
 )
 
-func adviceCodes(b wire.Block) (codes string) {
+func adviceCodes(b wire.Block) string {
+	var codes strings.Builder
 	for _, a := range b.Advice {
-		codes += string(a.Code) + " " + strings.Join(a.Names, ",") + ";"
+		codes.WriteString(string(a.Code) + " " + strings.Join(a.Names, ",") + ";")
 	}
-	return codes
+	return codes.String()
 }
 
 func TestASecondAllowedSenderIsRefusedWhileFiltersIntersect(t *testing.T) {

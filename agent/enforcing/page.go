@@ -5,7 +5,6 @@ import (
 	"slices"
 	"sync"
 
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -67,7 +66,7 @@ func (e *Enforcer) awaitPage(ctx context.Context, blocks []string) {
 	view := e.store.View()
 	redirects := func(id string) bool {
 		b, known := view.Block(id)
-		return known && b.Kind == fsm.Redirect
+		return known && b.ShowsPage()
 	}
 	if pending != nil && slices.ContainsFunc(blocks, redirects) {
 		select {

@@ -39,7 +39,7 @@ func TestAnOwnerIsRefusedExactlyIfThePlatformWouldUndoIt(t *testing.T) {
 			r.Header.Set("Content-Type", "application/json")
 			w := httptest.NewRecorder()
 			s.api.ServeHTTP(w, r)
-			s.hosting.report()
+			s.report()
 			refused := w.Code == http.StatusConflict && strings.Contains(w.Body.String(), "change the owner there")
 			stays, exempt := s.vm(reusedID).Owner == c.wanted, len(s.View().MovableExemptions(reusedID)) > 0
 			if refused != c.refused || stays == c.refused || refused && !exempt {

@@ -83,7 +83,8 @@ func withMarker(tables []table.Table, elements []string) []table.Table {
 	if i < 0 {
 		i, tables = len(tables), append(tables, table.Table{Family: table.Inet})
 	}
-	tables[i].Sets = append(slices.Clip(tables[i].Sets), table.Set{Name: markerSet, Type: "mark . mark", Elements: table.ElementsOf(elements...)})
+	markers := table.Set{Name: markerSet, Type: "mark . mark", Elements: table.ElementsOf(elements...)}
+	tables[i].Sets = append(slices.Clip(tables[i].Sets), markers)
 	return tables
 }
 

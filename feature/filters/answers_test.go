@@ -32,7 +32,8 @@ func TestTheVMsOwnConnectionsPassARangeOfPorts(t *testing.T) {
 	b.Blocked.NS.Run("sysctl", "-qw", "net.ipv4.ip_local_port_range=44000 48000")
 	intruder := b.Outside.Connects(t, b.Blocked.V4, single)
 	b.block(fsm.Target{ToAccount: "ann"}, allowOnly(b.Routed, tcpPorts(45000, 45000), tcpPorts(44000, 44999)))
-	b.block(fsm.Target{ToVM: "bridged"}, fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{tcpPorts(44000, 49000)}, From: sendersAt(b.Outside)})
+	keptOut := fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{tcpPorts(44000, 49000)}, From: sendersAt(b.Outside)}
+	b.block(fsm.Target{ToVM: "bridged"}, keptOut)
 	block := b.block(fsm.Target{ToVM: "bridged"}, allowOnly(b.Routed, tcpPorts(40000, 49000), tcpPorts(single, single)))
 	for _, to := range []netip.Addr{b.Outside.V4, b.Outside.V6} {
 		testnet.Transfers(t, "the VM's own connection", b.Blocked.Connects(t, to, 443))

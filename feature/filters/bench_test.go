@@ -38,7 +38,8 @@ func BenchmarkOneMore(b *testing.B) {
 			vm := func(owner string) []fsm.Op {
 				count++
 				id, nic := fmt.Sprint("vm", count), fsm.NIC{MAC: fsm.MAC{2, 0, 0, byte(count >> 16), byte(count >> 8), byte(count)}}
-				return []fsm.Op{fsm.ObserveVM{ID: id, Node: "n2", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{nic}}, fsm.DeclareVM{ID: id, Owner: owner}}
+				running := fsm.ObserveVM{ID: id, Node: "n2", Phase: fsm.PhaseRunning, Epoch: 1, NICs: []fsm.NIC{nic}}
+				return []fsm.Op{running, fsm.DeclareVM{ID: id, Owner: owner}}
 			}
 			filter := func(to fsm.Target, senders int) fsm.Op {
 				terms := fsm.Terms{Kind: fsm.Ports, Ports: []fsm.PortRange{tcpPorts(22, 22)}, ExceptFrom: &fsm.Senders{}}

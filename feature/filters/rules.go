@@ -84,8 +84,10 @@ func (l *layout) tables(allVMs []string) []table.Table {
 	bridged := l.complete(table.Bridge, slices.Concat(nat.onBridge, allVMs), nil)
 	// Only while the node routes is it certain that a packet with its address is its own.
 	routed := l.complete(table.Inet, slices.Concat(nat.whileRouting, allVMs), each(matchSenders(thisNodeSet), "udp sport 53 accept"))
-	routed.Sets, routed.Chains = slices.Concat(routed.Sets, nat.sets, l.addressSets(thisNodeSet, thisNodeKey)), append(routed.Chains, nat.chains...)
-	tables := append([]table.Table{bridged, routed}, restrict.OnDevices(l.complete(table.Netdev, slices.Concat(nat.onBridge, allVMs), nil), l.nics)...)
+	routed.Sets = slices.Concat(routed.Sets, nat.sets, l.addressSets(thisNodeSet, thisNodeKey))
+	routed.Chains = append(routed.Chains, nat.chains...)
+	onDevices := restrict.OnDevices(l.complete(table.Netdev, slices.Concat(nat.onBridge, allVMs), nil), l.nics)
+	tables := append([]table.Table{bridged, routed}, onDevices...)
 	for i := range tables {
 		t := &tables[i]
 		t.Chains = append(slices.Grow(t.Chains, len(l.called)+len(l.used)), l.called...)

@@ -41,7 +41,8 @@ func (v *verdictMaps) set(jumps []jump) {
 		removed, added = removed[:len(removed)-1], added[:len(added)-1]
 	}
 	v.jumps = jumps
-	if changes := len(removed) + len(added); changes > 0 && (v.taken == nil || v.contested || changes > maxPatched || !v.patch(removed, added)) {
+	changes := len(removed) + len(added)
+	if changes > 0 && (v.taken == nil || v.contested || changes > maxPatched || !v.patch(removed, added)) {
 		v.fill()
 	}
 }

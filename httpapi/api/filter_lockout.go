@@ -85,7 +85,7 @@ func lockoutText(v *fsm.View, b *fsm.Block, found []shutout.Lockout) string {
 
 // editRefusal refuses new senders or ports of a filter for the reasons for which it refuses a new filter.
 func (p *MistakeCheck) editRefusal(patch fsm.PatchBlock) *fsm.Error {
-	if patch.Force || !patch.EditsFilter() || p.view.Readable(patch) != nil {
+	if readable := p.view.Readable(patch) == nil; patch.Force || !patch.EditsFilter() || !readable { // the proposal says what it needs
 		return nil
 	}
 	return p.shutsOut(patch, "force")

@@ -40,7 +40,7 @@ func (d *denseNode) setUp(ctx context.Context, prefix string) error {
 		return err
 	}
 	node := d.fleet.Nodes()[0]
-	if _, err := d.fleet.Exec(ctx, node.Name, "sh", "-ec", `mkdir "$0"; mount -t bpf bpf "$0"`, pins); err != nil {
+	if _, err := d.fleet.Exec(ctx, node.Name, "sh", "-ec", `mkdir "$0"; mount -t bpf pins "$0"`, pins); err != nil {
 		return err
 	}
 	if err := d.fleet.KillAgent(ctx, node.Name, syscall.SIGTERM); err != nil {
