@@ -37,6 +37,7 @@ export const later = {
   successor: () => import('../components/vms/Successor.svelte'),
   services: () => import('../features/owners/Services.svelte'),
   spoofing: () => import('../features/antispoof/Sources.svelte'),
+  advice: () => import('../features/filters/Advice.svelte'),
   filters: () => import('../features/filters/Panel.svelte'),
   ignored: () => import('../components/incidents/IgnoredDestinations.svelte'),
   thresholds: () => import('../components/incidents/ThresholdsDialog.svelte'),

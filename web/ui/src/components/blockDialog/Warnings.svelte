@@ -1,6 +1,7 @@
 <script lang="ts">
   // What a person should know before a target is blocked, whether it is the only one or one of several.
-  import Advice from '../../features/filters/Advice.svelte';
+  import { later } from '../../lib/later';
+  import Later from '../common/Later.svelte';
   import { warningOf } from '../../lib/said';
   import type { Block, Impact, Target } from '../../lib/types';
   import ChangedHands from './ChangedHands.svelte';
@@ -14,7 +15,7 @@
 </script>
 
 {#if warning}<p class="notice warn" data-warning><Icon name="warn" /><strong><Said text={warning} max={600} /></strong></p>{/if}
-<Advice {block} />
+{#if block?.advice?.length}<Later load={later.advice} {block} />{/if}
 <Outlasted {block} />
 <ChangedHands of={impact?.changed_hands} />
 <NotCutOff vms={block?.not_cut_off} {block} />
