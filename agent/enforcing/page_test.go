@@ -47,7 +47,11 @@ func TestNoBlockWaitsForThePage(t *testing.T) {
 			if len(confirmed) > 0 {
 				t.Fatal("the redirect does not wait for the page")
 			}
-			if open := <-calls; open != step.open {
+			open := <-calls
+			if open && !step.open { // each push asks for the page again while it is wanted
+				open = <-calls
+			}
+			if open != step.open {
 				t.Fatalf("the page is open: %t, want %t", open, step.open)
 			}
 			<-confirmed
