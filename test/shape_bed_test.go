@@ -126,7 +126,7 @@ func (b *shapeBed) awaitVM(t *testing.T, id, owner, state string) {
 	t.Helper()
 	b.Eventually(t, id+" is "+state, func() error {
 		vm, err := b.Clients[b.node].VM(t.Context(), id)
-		there := string(vm.State) == state && vm.Owner == owner && (vm.Node == b.node || state == "gone") && vm.Destination == ""
+		there := vm.State == state && vm.Owner == owner && (vm.Node == b.node || state == "gone") && vm.Destination == ""
 		if state == "running" { // the agent finds a route some time after the tap
 			there = there && !slices.ContainsFunc(vm.NICs, func(n wire.NIC) bool { return n.Network == "" })
 		}

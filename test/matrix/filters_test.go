@@ -38,8 +38,12 @@ func (h filterKind) openWithoutTags(c cell) string {
 	switch {
 	case c.out:
 		return "it leaves the VM"
-	case c.role == node:
+	case c.role == node && !h.except:
 		return "the node is protected"
+	case c.role == node && strings.HasPrefix(k.name, "UDP from 53 "):
+		return dependsOnKernel // an answer of the node's DNS server passes where the node judges it while routing
+	case c.role == node && k.socket:
+		return dependsOnKernel // only a packet socket of the node gives a bridge the tag inside the frame, and rules may miss its port
 	case isNamedSender == h.except:
 		return "the block is about other senders"
 	case h.except && (!toPort || k.reply):
