@@ -30,7 +30,10 @@
         ><input id="vm-same" type="radio" name="customer" checked={same} onchange={() => onchoose(true)} />{texts.same}</label
       >
     {/if}
-    {#each would.owner_effects ?? [] as e, i (i)}<p data-effect={e.kind}>{texts.effects[e.kind] ?? e.kind} {nameOf(e.id)}{#if e.effect}: <bdi>{effectOf(e.effect)}</bdi>{/if}</p>{/each}
+    {#each would.owner_effects ?? [] as e, i (i)}<p data-effect={e.kind}>
+        {texts.effects[e.kind] ?? e.kind}
+        {nameOf(e.id)}{#if e.effect}: <bdi>{effectOf(e.effect)}</bdi>{/if}
+      </p>{/each}
     {#if changes}<p class="small">{texts.always}</p>{/if}
   </div>
 </div>
