@@ -1,6 +1,7 @@
 package browser
 
 import (
+	"context"
 	"fmt"
 	"reflect"
 	"slices"
@@ -127,7 +128,12 @@ func TestSlowAddressesAreKeptFromOneVM(t *testing.T) {
 func TestSlowAFilterIsReadWholeAndChangedInOneStep(t *testing.T) {
 	l := lab(t)
 	vm, api := id(t, l, "guest1"), l.Clients["node-1"]
-	callAPI(t, l, "PATCH", "/v1/vms/"+vm, map[string]string{"owner": "acct-filtered"})
+	callAPI(t, l, "PATCH", "/v1/vms/"+vm, map[string]string{"owner": "filtered-7"})
+	t.Cleanup(func() { // the tests share a fleet
+		if err := l.Call(context.Background(), "node-1", "PUT", "/v1/vms/"+vm, map[string]any{}, nil); err != nil {
+			t.Error(err)
+		}
+	})
 	allow := func(senders ...string) string {
 		made, err := api.AddBlock(t.Context(), client.BlockRequest{Target: client.Target{ToVM: vm}, Kind: "ports",
 			Ports: []client.Port{{Protocol: "tcp", From: 22}}, ExceptFrom: &wire.Peers{Prefixes: senders}}, client.Write{})
@@ -157,7 +163,7 @@ func TestSlowAFilterIsReadWholeAndChangedInOneStep(t *testing.T) {
 	b.checkLayout("filter-refused")
 	b.click("Cancel")
 
-	b.visit("/accounts/acct-filtered")
+	b.visit("/accounts/filtered-7")
 	b.until("the account shows its VM's filters", says("[data-filter="+hotel+"]", "guest1"))
 	b.checkLayout("filter-account")
 	b.click("Remove " + hotel)
