@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"regexp"
+	"slices"
 	"strconv"
 	"time"
 
@@ -118,24 +119,28 @@ func (c *BlockLiftCmd) Run(ctx context.Context, t console.Terminal, api *client.
 			return part.liftReason(ctx, t, api, target)
 		})
 	}
-	ids := make([]string, len(c.IDs))
+	equal := make([][]string, len(c.IDs))
 	for i, word := range c.IDs { // all of them first, so that a wrong one changes nothing
 		var err error
-		if ids[i], err = c.resolve(ctx, t, api, word); err != nil {
+		if equal[i], err = c.resolve(ctx, t, api, word); err != nil {
 			return err
 		}
 	}
-	defer c.warnOfAttempts(ctx, t, c.IDs[0], ids...)()
+	defer c.warnOfAttempts(ctx, t, c.IDs[0], slices.Concat(equal...)...)()
 	var done []client.Block
 	var refused cli.SeveralError
 	var pending error // set if not all live nodes have confirmed a lift; the other blocks are lifted nevertheless
-	for i, id := range ids {
+	for i, ids := range equal {
 		write := c.write()
 		write.IfMatch = c.Revision
 		if i > 0 && c.Key != "" {
 			write.Key = fmt.Sprintf("%s#%d", c.Key, i) // each request needs its own key
 		}
-		w, err := sendUnblock(ctx, api, id, c.request(c.IDs[i]), write)
+		var w client.Written
+		id, err := c.unblockDuplicates(ctx, t, api, c.IDs[i], ids)
+		if err == nil {
+			w, err = sendUnblock(ctx, api, id, c.request(c.IDs[i]), write)
+		}
 		switch {
 		case err == nil && write.Preview != nil:
 			return printPreview(t, write.Preview)
@@ -167,10 +172,10 @@ func (c *BlockLiftCmd) Run(ctx context.Context, t console.Terminal, api *client.
 	return pending
 }
 
-// resolve returns the id of the block that an argument stands for.
-func (c *BlockLiftCmd) resolve(ctx context.Context, t console.Terminal, api *client.Client, word string) (string, error) {
+// resolve returns the ids of the equal blocks that an argument stands for.
+func (c *BlockLiftCmd) resolve(ctx context.Context, t console.Terminal, api *client.Client, word string) ([]string, error) {
 	if c.Sort == (Sort{}) && c.Reason == "" && !c.isPartial() {
-		return resolveBlock(ctx, t, api, word, false)
+		return resolveEqualBlocks(ctx, t, api, word)
 	}
 	return (&UnblockCmd{Target: word, UnblockFlags: c.UnblockFlags}).choose(ctx, t, api)
 }

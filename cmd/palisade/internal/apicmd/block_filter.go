@@ -102,16 +102,16 @@ func openFilters(ctx context.Context, api *client.Client, t client.Target) ([]cl
 	return openBlocks(ctx, api, t.Incoming())
 }
 
-// chooseFilter returns the id of the filter whose senders the flags name. It returns "" if they name none, or if --from names an ordinary
-// block, from which the target is to be freed.
-func (c *UnblockCmd) chooseFilter(ctx context.Context, t console.Terminal, api *client.Client) (string, error) {
+// chooseFilter returns the ids of the equal filters whose senders the flags name. It returns nil if they name none, or if --from names an
+// ordinary block, from which the target is to be freed.
+func (c *UnblockCmd) chooseFilter(ctx context.Context, t console.Terminal, api *client.Client) ([]string, error) {
 	from, exceptFrom := c.namedSenders()
 	if from == nil && !c.liftsFilter() {
-		return "", nil
+		return nil, nil
 	}
 	all, err := openFilters(ctx, api, c.target(c.Target))
 	if err != nil {
-		return "", err
+		return nil, err
 	}
 	found := slices.DeleteFunc(slices.Clone(all), func(b client.Block) bool {
 		return !hasSenders(b.Terms, from, exceptFrom) || c.Reason != "" && b.Reason != c.Reason
@@ -120,22 +120,22 @@ func (c *UnblockCmd) chooseFilter(ctx context.Context, t console.Terminal, api *
 	if c.From != "" {
 		other, err = resolveBlock(ctx, t, api, c.From, false)
 		if cli.ExitCode(err) == cli.ExitUnavailable {
-			return "", err
+			return nil, err
 		}
 	}
 	switch {
 	case len(found) == 0 && (other != "" || c.From != "" && len(all) == 0):
-		return "", nil
+		return nil, nil
 	case len(found) == 0:
-		return "", fmt.Errorf("no filter on traffic to %s has exactly these senders, so nothing was lifted%s", name, filtersHint(all))
+		return nil, fmt.Errorf("no filter on traffic to %s has exactly these senders, so nothing was lifted%s", name, filtersHint(all))
 	case other != "":
-		return "", cli.Usagef("--from %s can mean the senders of %s or the block %s; run palisade unblock %[2]s, or give --from %[3]s",
+		return nil, cli.Usagef("--from %s can mean the senders of %s or the block %s; run palisade unblock %[2]s, or give --from %[3]s",
 			cli.Cell(c.From), found[0].ID, other)
-	case len(found) > 1:
-		return "", cli.Usagef("%d filters on traffic to %s have these senders, and none was lifted; choose by id:%s",
+	case equalIDs(found) == nil:
+		return nil, cli.Usagef("%d filters on traffic to %s have these senders, and none was lifted; choose by id:%s",
 			len(found), name, blockLines(found))
 	}
-	return found[0].ID, nil
+	return equalIDs(found), nil
 }
 
 // liftsFilter reports whether a flag is given that can only name senders.

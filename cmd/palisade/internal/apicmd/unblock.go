@@ -34,66 +34,71 @@ func (c *UnblockCmd) Run(ctx context.Context, t console.Terminal, api *client.Cl
 	if err := c.check(); err != nil {
 		return err
 	}
-	id, err := c.chooseFilter(ctx, t, api)
-	if id != "" {
+	ids, err := c.chooseFilter(ctx, t, api)
+	if ids != nil {
 		c.From = "" // it has named senders, and the whole filter is meant
 	} else if err == nil {
-		id, err = c.choose(ctx, t, api)
+		ids, err = c.choose(ctx, t, api)
 	}
 	if err != nil {
 		return err
 	}
-	defer c.warnOfAttempts(ctx, t, c.Target, id)()
+	defer c.warnOfAttempts(ctx, t, c.Target, ids...)()
+	id, err := c.unblockDuplicates(ctx, t, api, c.Target, ids)
+	if err != nil {
+		return err
+	}
 	write := c.write()
 	write.IfMatch = c.Revision
 	w, err := sendUnblock(ctx, api, id, c.request(c.Target), write)
 	return printOutcome(t, write, err, func() error { return printWritten(ctx, t, api, w, c.Wait) })
 }
 
-// choose returns the id of the block that is meant. It never picks one of several, or one that is on more than the target: each block
-// has its own reason, and somebody else may have made it.
-func (c *UnblockCmd) choose(ctx context.Context, t console.Terminal, api *client.Client) (string, error) {
+// choose returns the id of the block that is meant, and those of equal ones. It never picks one of several that differ, or one that is on
+// more than the target: each block has its own reason, and somebody else may have made it.
+func (c *UnblockCmd) choose(ctx context.Context, t console.Terminal, api *client.Client) ([]string, error) {
 	if c.From != "" {
-		return c.chooseFrom(ctx, t, api)
+		id, err := c.chooseFrom(ctx, t, api)
+		return []string{id}, err
 	}
 	name := cli.Cell(c.Target)
 	if c.Sort == (Sort{}) && blockID.MatchString(c.Target) {
 		if _, err := api.VM(ctx, c.Target); !cli.IsNotFound(err) {
-			return "", cli.Usagef("%s can be a block or a VM: palisade block lift %[1]s, or palisade unblock --vm %[1]s", name)
+			return nil, cli.Usagef("%s can be a block or a VM: palisade block lift %[1]s, or palisade unblock --vm %[1]s", name)
 		}
 		if c.Only || c.Reason != "" {
-			return "", cli.Usagef("--only and --reason go with a VM or an address, as in: palisade unblock 192.0.2.7 --from %s", name)
+			return nil, cli.Usagef("--only and --reason go with a VM or an address, as in: palisade unblock 192.0.2.7 --from %s", name)
 		}
-		return c.Target, nil
+		return []string{c.Target}, nil
 	}
 	exact, wider, err := c.candidates(ctx, api)
 	switch {
 	case err != nil:
-		return "", err
-	case c.Only && len(wider) == 1:
-		return wider[0].ID, nil
+		return nil, err
+	case c.Only && equalIDs(wider) != nil:
+		return equalIDs(wider), nil
 	case c.Only && len(wider) == 0:
-		return "", fmt.Errorf("no block on an account, a network or a list applies to %s; to change an exception, give --from BLOCK", name)
+		return nil, fmt.Errorf("no block on an account, a network or a list applies to %s; to change an exception, give --from BLOCK", name)
 	case c.Only:
-		return "", cli.Usagef("%d blocks apply to %s; choose one with --from:%s", len(wider), name, blockLines(wider))
-	case len(exact) == 1:
-		return exact[0].ID, nil
+		return nil, cli.Usagef("%d blocks apply to %s; choose one with --from:%s", len(wider), name, blockLines(wider))
+	case equalIDs(exact) != nil:
+		return equalIDs(exact), nil
 	case len(exact) == 0 && len(wider) > 0:
-		return "", fmt.Errorf("no block is on exactly %s, so nothing was lifted. It is covered by:%s\nTo free only %[1]s, add --only",
+		return nil, fmt.Errorf("no block is on exactly %s, so nothing was lifted. It is covered by:%s\nTo free only %[1]s, add --only",
 			name, blockLines(wider))
 	case len(exact) == 0:
 		hint := unlistedFilters(ctx, api, c.target(c.Target))
-		return "", fmt.Errorf("no block is on exactly %s%s, so nothing was lifted%s", name, c.withReason(), hint)
+		return nil, fmt.Errorf("no block is on exactly %s%s, so nothing was lifted%s", name, c.withReason(), hint)
 	case !t.JSON():
 		if err := printBlocks(t, exact, "all", time.Now()); err != nil {
-			return "", err
+			return nil, err
 		}
 	}
 	hint := "choose by id"
 	if slices.ContainsFunc(exact, func(b client.Block) bool { return b.Reason != exact[0].Reason }) {
 		hint = "choose with --reason, or"
 	}
-	return "", cli.Usagef("%d blocks are on %s, and none was lifted; %s: palisade unblock ID...", len(exact), name, hint)
+	return nil, cli.Usagef("%d blocks are on %s, and none was lifted; %s: palisade unblock ID...", len(exact), name, hint)
 }
 
 // chooseFrom returns the id of the block that --from names.
