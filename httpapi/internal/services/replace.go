@@ -77,6 +77,8 @@ func (p *planner) mayReplace(other *syncstate.Run) bool {
 		return other.ReplacedBy == p.State.Actor
 	case syncstate.ScopeOf(p.View, other.Actor) == fsm.ScopeBilling, p.isNewer(other.QueriedAt, other.ReceivedAt):
 		return false
+	case other.KeepsSchedule(p.Now) && !other.TokenDeleted(p.View): // the caller may be a trial
+		return false
 	}
 	return p.State.ReceivedAt.IsZero() || other.LastRun().Before(p.State.ReceivedAt)
 }

@@ -43,10 +43,7 @@ func (s *Schedule) Record(now time.Time) bool {
 		s.Runs = nil
 	}
 	s.Runs = append(s.Runs[max(0, len(s.Runs)+1-keptRuns):], now.UTC().Truncate(time.Second))
-	var gaps []time.Duration
-	for i := 1; i < len(s.Runs); i++ {
-		gaps = append(gaps, s.Runs[i].Sub(s.Runs[i-1]))
-	}
+	gaps := s.gaps()
 	if len(gaps) < regularGaps {
 		return true
 	}
@@ -55,6 +52,26 @@ func (s *Schedule) Record(now time.Time) bool {
 		s.Interval = slices.Max(gaps)
 	}
 	return true
+}
+
+func (s *Schedule) gaps() (gaps []time.Duration) {
+	for i := 1; i < len(s.Runs); i++ {
+		gaps = append(gaps, s.Runs[i].Sub(s.Runs[i-1]))
+	}
+	return gaps
+}
+
+// KeepsSchedule reports whether the sync has shown a rhythm, and has not missed a run yet. Two similar gaps in a row are enough, because
+// it is safer to take runs by hand for a cron job than the reverse.
+func (r *Run) KeepsSchedule(now time.Time) bool {
+	const randomDelay = 10 // timers may delay a run by up to this part of their interval
+	gaps := r.Schedule.gaps()
+	for i := 1; i < len(gaps); i++ {
+		if jitter := max(maxJitter, gaps[i]/randomDelay); (gaps[i] - gaps[i-1]).Abs() <= jitter {
+			return now.Sub(r.LastRun()) <= slices.Max(gaps)+jitter
+		}
+	}
+	return false
 }
 
 // Expect marks a sync as regular before its runs show that.
