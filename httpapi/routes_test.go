@@ -60,6 +60,8 @@ func sample(rt route) request {
 		q.body = `{"add":{"target":{"prefix":"203.0.113.9"}}}`
 	case "reconcile-services":
 		q.path, q.body = q.path+"?by=id&queried_at=2027-01-01T00:00:00Z", `{"id":"1","vm":"vm-1","state":"active"}`
+	case "admit-billing-report":
+		q.body = `{"actor":"token:feed","digest":"0"}`
 	case "sync-blocks":
 		q.path, q.body = "/v1/sync/manual?allow_lifting=9", "vm-1"
 	case "lift-reason":

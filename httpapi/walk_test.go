@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/login"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
 // mayUse returns who may use each route, by the id of its operation. The routes say so themselves, but a mistake there would go unnoticed:
@@ -31,8 +32,9 @@ func mayUse() map[string]string {
 		"reconcile-services": write + billed,
 		"patch-block":        write + billed, "confirm-block": write + billed, "lift-block": write + billed,
 		"unblock-block": write + billed, "undo-block": write + billed, "resume-block": write,
-		"get-restriction": read + billed,
-		"list-vms":        read + billed, "get-vm": read + billed, "list-accounts": read + billed, "get-account": read + billed,
+		"admit-billing-report": "a",
+		"get-restriction":      read + billed,
+		"list-vms":             read + billed, "get-vm": read + billed, "list-accounts": read + billed, "get-account": read + billed,
 		"put-vm": write + billed, "patch-vm": write + billed, "forget-vm": write, "put-account": write + billed,
 		"search": read + billed, "search-text": read + billed, "drops": read, "block-drops": read + billed, "vm-drops": read + billed,
 		"parse-time": read + billed,
@@ -105,6 +107,9 @@ func walked(t *testing.T) (f *apitest.Fleet, who []credential) {
 	f.Apply(fsm.PutProtected{VM: "vm-2"})
 	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm-1"}, Reason: fsm.ReasonUnpaid})
 	f.Apply(fsm.DescribeList{Name: "feed"})
+	admitted := syncstate.ReadRun(f.View(), "token:feed", fsm.ReasonUnpaid)
+	admitted.Limit.LastDigest = "0"
+	f.Apply(admitted.Claim())
 	f.Form()
 	f.Admit("n2")
 	f.Apply(fsm.CreateJoinToken{ID: "b1", Hash: [32]byte{1}, TTL: time.Minute})

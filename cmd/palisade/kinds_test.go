@@ -15,7 +15,7 @@ app_release app_task app_usage app_version app_volume app_web billing case-pages
 customer-site customer-token download exception exceptions_for_sale home home_offer incident leaderless link move named-server network
 node_trouble notify-gateway notify-message notify-pause notify-problems notify-progress notify-recipient notify-rule passive policy quota
 recipe report-settings seen successor successor_follow sync sync-lines tenancy tenancy-progress traffic_counting upgrade upstream
-upstream_limit billing-service app_file`
+upstream_limit billing-service app_file sync-debtors`
 
 func TestEachKindIsDeclaredOnce(t *testing.T) {
 	declared := map[string]bool{}

@@ -1,10 +1,16 @@
 package billing
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
+	"net/url"
+	"slices"
 	"strings"
+
+	"al.essio.dev/pkg/shellescape"
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
@@ -14,39 +20,52 @@ import (
 	"github.com/palisade/palisade/internal/util/console"
 )
 
-const admitPath = "/v1/billing/admissions"
+const (
+	debtorsPath = "/v1/billing/debtors"
+	admitPath   = "/v1/billing/admissions" // served beside the reports, which an admission repeats
+)
 
-type admitRequest struct {
-	Actor string `json:"actor" maxLength:"255" doc:"The billing system's token or user" example:"token:billing"`
+type stoppedDebtor struct {
+	Account string      `json:"account,omitempty" doc:"The account that is the target, or owns it"`
+	Target  wire.Target `json:"target"`
+	VMName  string      `json:"vm_name,omitempty" doc:"Name of the target VM"`
+	Service string      `json:"service,omitempty" doc:"The suspended service; missing for a list of debtors"`
 }
 
-type admission struct {
-	Accounts int `json:"accounts" doc:"How many accounts its next run may block beyond the hourly limit"`
+type stoppedDebtors struct {
+	Digest   string          `json:"digest" doc:"Identifies these debtors for POST /v1/billing/admissions"`
+	Accounts int             `json:"accounts" doc:"How many accounts they are. A target without an owner counts as one"`
+	AtOnce   bool            `json:"at_once" doc:"An admission would block some of them at once, because their report is under an hour old"`
+	Items    []stoppedDebtor `json:"items" nullable:"false"`
 }
 
-type admitInput struct {
-	api.WriteInput
-	Body admitRequest
+type debtorsInput struct {
+	api.ReadInput
+	Actor string `query:"actor" required:"true" maxLength:"255" doc:"The billing system's token or user" example:"token:billing"`
 }
 
 func admitRoutes() []api.Route {
-	return []api.Route{api.Handle(api.Operation{
-		Method: http.MethodPost, Path: admitPath, ID: "admit-billing-report", Scope: fsm.ScopeAdmin,
-		Summary: "Let a report or sync that the hourly limit has stopped pass once, within two days",
-		Codes:   []wire.Code{wire.CodeNotFound, wire.CodeRevision},
-	}, admit)}
+	return []api.Route{
+		api.Get(debtorsPath, "list-billing-debtors", "List the debtors that the hourly limit has stopped", fsm.ScopeViewer, listDebtors),
+	}
 }
 
-func admit(ctx context.Context, f api.Fleet, in *admitInput) (*feature.Output[admission], error) {
-	state := syncstate.Read(f.View(), in.Body.Actor, fsm.ReasonUnpaid)
-	if state.Limit.Stopped > 0 {
-		state.Limit.Admit(f.Now())
-	} else if state.Limit.Extra(f.Now()) == 0 {
-		return nil, api.Refuse(wire.CodeNotFound, "the hourly limit has stopped no run of %q. Root on a node is unix:0; "+
-			"palisade billing syncs lists all billing systems", in.Body.Actor)
+func listDebtors(ctx context.Context, f api.Fleet, in *debtorsInput) (*feature.Output[stoppedDebtors], error) {
+	v, _, err := f.Read(ctx, in.ReadInput)
+	if err != nil {
+		return nil, err
 	}
-	_, err := f.Propose(ctx, in.WriteInput, state.Claim(), api.Fields{})
-	return &feature.Output[admission]{Body: admission{state.Limit.Admitted}}, err
+	waiting := syncstate.ReadRun(v, in.Actor, fsm.ReasonUnpaid).Debtors(f.Now()).Waiting()
+	out := stoppedDebtors{Digest: waiting.Digest(), Accounts: waiting.Accounts(), Items: make([]stoppedDebtor, len(waiting))}
+	out.AtOnce = slices.ContainsFunc(waiting, func(d syncstate.Debtor) bool { return d.Request.IsFresh(f.Now()) })
+	for i := range waiting {
+		d := &waiting[i]
+		out.Items[i] = stoppedDebtor{Account: d.Account, Target: api.WireTarget(d.Target()), Service: d.Service}
+		if vm, known := v.VM(d.VM); known {
+			out.Items[i].VMName = vm.Name
+		}
+	}
+	return &feature.Output[stoppedDebtors]{Body: out}, nil
 }
 
 // describeStop says what the hourly limit has stopped, or returns "".
@@ -69,16 +88,72 @@ func stoppedByLimit(v *fsm.View) string {
 }
 
 type admitCmd struct {
-	Actor string `arg:"" help:"The billing system's token or user, such as whmcs or token:whmcs."`
+	Actor  string `arg:"" help:"The billing system's token or user, such as whmcs or token:whmcs."`
+	Digest string `single:"" help:"Don't ask, and admit the debtors that an earlier call has listed with this digest. Needed without a terminal."`
 }
 
-func (c *admitCmd) Run(ctx context.Context, t console.Terminal) error {
-	var out admission
-	if err := t.Send(ctx, http.MethodPost, admitPath, admitRequest{actorNamed(c.Actor)}, &out); err != nil {
+// prompter is a terminal at which a person may sit.
+type prompter interface {
+	IsInteractive() bool
+	AskYesNo(ctx context.Context, question string) error
+}
+
+func (c *admitCmd) Run(ctx context.Context, t console.Terminal) (err error) {
+	digest := c.Digest
+	if digest == "" {
+		if digest, err = c.review(ctx, t); err != nil {
+			return err
+		}
+	}
+	var out struct {
+		Accounts int `json:"accounts"`
+		Blocked  int `json:"blocked"`
+		Waiting  int `json:"waiting"`
+	}
+	if err := t.Send(ctx, http.MethodPost, admitPath, map[string]string{"actor": actorNamed(c.Actor), "digest": digest}, &out); err != nil {
 		return err
 	}
 	if t.JSON() {
 		return t.PrintJSON(out)
 	}
-	return t.PrintText(fmt.Sprintf("the next run of %s may block these %d accounts\n", c.Actor, out.Accounts))
+	summary := fmt.Sprintf("accounts admitted: %d; blocks added: %d", out.Accounts, out.Blocked)
+	if out.Waiting > 0 {
+		summary += fmt.Sprintf("; left to the next run of %s, because the stopped one is over an hour old: %d", c.Actor, out.Waiting)
+	}
+	return t.PrintText(summary + "\n")
+}
+
+// review shows the debtors, and returns their digest if a person agrees to block them.
+func (c *admitCmd) review(ctx context.Context, t console.Terminal) (string, error) {
+	var debtors stoppedDebtors
+	if err := t.Get(ctx, debtorsPath, url.Values{"actor": {actorNamed(c.Actor)}}, &debtors); err != nil {
+		return "", err
+	}
+	if len(debtors.Items) == 0 {
+		return "", fmt.Errorf("no debtors of %s wait for an admission. Root on a node is unix:0; palisade billing syncs lists all billing "+
+			"systems. If that shows a stopped run, its next one names the debtors", c.Actor)
+	}
+	if err := debtors.print(t); err != nil {
+		return "", err
+	}
+	user, canAsk := t.(prompter)
+	if !canAsk || !user.IsInteractive() || t.JSON() {
+		return "", errors.New("nothing was changed. If these are all in debt, run: " +
+			shellescape.QuoteCommand([]string{"palisade", "billing", "admit", c.Actor, "--digest", debtors.Digest}))
+	}
+	when := "with the next run"
+	if debtors.AtOnce {
+		when = "now"
+	}
+	return debtors.Digest, user.AskYesNo(ctx, fmt.Sprintf("Are they all in debt? Block these %d accounts %s?", debtors.Accounts, when))
+}
+
+func (all *stoppedDebtors) print(t console.Terminal) error {
+	if t.JSON() {
+		return t.PrintJSON(all)
+	}
+	rows := api.Each(all.Items, func(d stoppedDebtor) []string {
+		return []string{cmp.Or(d.Account, "-"), d.Target.String(), cmp.Or(d.VMName, "-"), cmp.Or(d.Service, "-")}
+	})
+	return t.PrintTable([]string{"ACCOUNT", "TARGET", "NAME", "SERVICE"}, rows)
 }

@@ -1,6 +1,7 @@
 package billing
 
 import (
+	"encoding/json"
 	"fmt"
 	"net/http"
 	"strings"
@@ -10,6 +11,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/syncstate"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 // customers is the size of the hoster in these tests. Its hourly limit is 10.
@@ -71,9 +73,19 @@ func (d *debtorFeed) wantBlocked(want int, stopped bool) {
 	}
 }
 
-func (d *debtorFeed) admit(status int, token string) {
+// look returns the debtors that wait for an admission.
+func (d *debtorFeed) look() (seen stoppedDebtors) {
 	d.t.Helper()
-	d.want(status, "", http.MethodPost, admitPath, token, fmt.Sprintf(`{"actor":%q}`, d.actor))
+	_, answer := d.call(http.MethodGet, debtorsPath+"?actor="+d.actor, apitest.Tokens()["root"], "")
+	if err := json.Unmarshal([]byte(answer), &seen); err != nil || seen.Digest == "" {
+		d.t.Fatal(answer)
+	}
+	return seen
+}
+
+func (d *debtorFeed) admit(status int, says, digest string) {
+	d.t.Helper()
+	d.want(status, says, http.MethodPost, admitPath, apitest.Tokens()["root"], fmt.Sprintf(`{"actor":%q,"digest":%q}`, d.actor, digest))
 }
 
 func TestAWrongQueryAddsNoBlock(t *testing.T) {
@@ -90,7 +102,7 @@ func TestAWrongQueryAddsNoBlock(t *testing.T) {
 		}
 		d.send(`"blocked":1`, 1, 3, "")
 		d.wantBlocked(2, false)
-		d.admit(http.StatusNotFound, apitest.Tokens()["root"])
+		d.admit(http.StatusNotFound, "", d.look().Digest)
 	})
 }
 
@@ -107,26 +119,106 @@ func TestOnlyOpenBlocksOfTheLastHourCount(t *testing.T) {
 	})
 }
 
-func TestAnAdminAdmitsAReportOnce(t *testing.T) {
-	root := apitest.Tokens()["root"]
+func TestAnAdmissionBlocksTheDebtorsOfARecentRunAtOnce(t *testing.T) {
 	eachFeed(t, func(d *debtorFeed) {
-		d.send("palisade billing admit "+d.actor, 0, 15, "")
-		d.admit(http.StatusForbidden, "shop-token")
-		d.admit(http.StatusOK, root)
-		d.admit(http.StatusOK, root)
-		d.wantBlocked(0, false)
-		d.send(`"blocked":0`, 0, 26, "") // far more than the admin has seen
+		d.send("palisade billing admit "+d.actor, 0, 15, "&kind=reject")
+		seen := d.look()
+		if first := seen.Items[0]; seen.Accounts != 15 || !seen.AtOnce || first.Account != "acct0" || first.Target.VM != "vm0" {
+			d.t.Fatalf("%+v", seen)
+		}
+		d.send(`"blocked":0`, 0, 15, "&kind=reject") // the same debtors again
+		body := fmt.Sprintf(`{"actor":%q,"digest":%q}`, d.actor, seen.Digest)
+		d.want(http.StatusForbidden, "", http.MethodPost, admitPath, "shop-token", body)
+		d.want(http.StatusOK, "would", http.MethodPost, admitPath+"?dry_run=true", apitest.Tokens()["root"], body)
+		d.wantBlocked(0, true)
+		d.admit(http.StatusOK, `{"accounts":15,"blocked":15,"waiting":0}`, seen.Digest)
+		d.admit(http.StatusOK, `{"accounts":15,"blocked":0,"waiting":0}`, seen.Digest)
+		d.wantBlocked(15, false)
+		if text := problem(d.f.View(), &tenancy.Reader{}, d.now); text != "" {
+			d.t.Error(text)
+		}
+		if s, _ := syncstate.Read(d.f.View(), d.actor, fsm.ReasonUnpaid).Service("7"); !d.list && s.State != syncstate.Suspended {
+			d.t.Errorf("a debtor's service is %q", s.State)
+		}
+		d.send(`"kept":14,"blocked":0,"changed":0,"lifted":1`, 1, 15, "&kind=reject")
+		d.send(`"blocked":0`, 1, 16, "") // the admitted blocks have used up the hour
+		d.wantBlocked(14, true)
+		d.later(time.Hour)
+		d.send(`"blocked":1`, 1, 16, "")
+		d.wantBlocked(15, false)
+		for o := range d.f.View().Objects("sync-debtors") {
+			d.t.Errorf("%s is left", o.ID)
+		}
+	})
+}
+
+func TestAnAdmissionOfAnOldRunCoversOnlyItsDebtors(t *testing.T) {
+	eachFeed(t, func(d *debtorFeed) {
 		d.send(`"blocked":0`, 0, 15, "")
-		d.admit(http.StatusOK, root)
+		d.later(time.Hour)
+		d.admit(http.StatusOK, `"blocked":0,"waiting":15`, d.look().Digest)
+		d.wantBlocked(0, false)
+		d.send("only the admitted debtors are blocked", 1, 18, "") // one has paid, and three are new
+		d.wantBlocked(14, true)
+		if seen := d.look(); seen.Accounts != 3 {
+			d.t.Fatalf("%+v", seen)
+		}
+		d.send(`"blocked":0`, 0, 15, "") // the payer's admission is over
+		d.wantBlocked(14, true)
+	})
+}
+
+func TestAnAdmissionExpires(t *testing.T) {
+	eachFeed(t, func(d *debtorFeed) {
+		d.send(`"blocked":0`, 0, 15, "")
+		d.later(time.Hour)
+		d.admit(http.StatusOK, "", d.look().Digest)
 		d.later(49 * time.Hour)
 		d.send(`"blocked":0`, 0, 15, "")
-		d.admit(http.StatusOK, root)
-		d.send(`"blocked":16`, 0, 16, "")
-		d.send(`"blocked":1`, 0, 17, "") // the admitted blocks have not used up the hour
-		d.wantBlocked(17, false)
-		d.send(`"blocked":0`, 0, 32, "")
-		d.wantBlocked(17, true)
+		d.admit(http.StatusOK, `"blocked":15`, d.look().Digest)
 	})
+}
+
+func TestAnAdmissionIsRefusedIfTheDebtorsHaveChanged(t *testing.T) {
+	for name, change := range map[string]func(*debtorFeed){
+		"more":           func(d *debtorFeed) { d.send("", 0, 16, "") },
+		"as many others": func(d *debtorFeed) { d.send("", 1, 16, "") },
+		"another owner":  func(d *debtorFeed) { d.f.ApplyAsStaff(fsm.DeclareVM{ID: "vm3", Owner: "buyer"}) },
+		"a payment": func(d *debtorFeed) {
+			if d.list {
+				d.send("", 1, 15, "")
+			} else {
+				d.later(time.Second)
+				target := servicesPath + "?by=id&queried_at=" + d.now.UTC().Format(time.RFC3339Nano)
+				d.want(http.StatusOK, "", http.MethodPost, target, d.token, `{"id":"0","vm":"vm0","state":"active"}`)
+			}
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			eachFeed(t, func(d *debtorFeed) {
+				d.send(`"blocked":0`, 0, 15, "")
+				seen := d.look()
+				change(d)
+				d.admit(http.StatusConflict, "have changed", seen.Digest)
+				d.admit(http.StatusConflict, "have changed", "")
+				seen = d.look()
+				d.admit(http.StatusOK, "", seen.Digest)
+				d.wantBlocked(len(seen.Items), false)
+			})
+		})
+	}
+}
+
+func TestThousandsOfDebtorsAreAdmitted(t *testing.T) {
+	const accounts = 1500
+	d := &debtorFeed{bed: newShop(t), actor: "token:shop"}
+	var list strings.Builder
+	for i := range accounts {
+		fmt.Fprintf(&list, "account-%d\n", i)
+	}
+	d.want(http.StatusOK, `"blocked":0`, http.MethodPut, "/v1/sync/unpaid?names=account", "shop-token", list.String())
+	d.admit(http.StatusOK, "", d.look().Digest)
+	d.wantBlocked(accounts, false)
 }
 
 func TestASingleSuspensionDoesNotHideAWrongQuery(t *testing.T) {
@@ -149,17 +241,25 @@ func TestTheLimitIsOnlyForUnpaid(t *testing.T) {
 	b.want(http.StatusOK, `"blocked":0`, http.MethodPut, "/v1/sync/unpaid", apitest.Tokens()["root"], all)
 }
 
-func TestASingleSuspensionLeavesTheAdmission(t *testing.T) {
+func TestSingleSuspensionsAreAdmittedTogether(t *testing.T) {
 	eachFeed(t, func(d *debtorFeed) {
 		if d.list || d.token != "shop-token" {
 			return
 		}
-		d.send(`"blocked":10`, 0, 10, "")
-		d.send(`"blocked":0`, 0, 25, "")
-		d.admit(http.StatusOK, apitest.Tokens()["root"])
-		d.later(time.Second)
-		d.report(d.now, false, `{"id":"24","vm":"vm24","state":"suspended"}`)
-		d.send(`"blocked":14`, 0, 25, "")
+		suspend := func(i int) {
+			d.later(time.Second)
+			d.report(d.now, false, fmt.Sprintf(`{"id":"%d","vm":"vm%[1]d","state":"suspended"}`, i))
+		}
+		d.send(`"blocked":0`, 0, 15, "")
+		d.later(time.Hour)
+		for i := 20; i < 32; i++ {
+			suspend(i)
+		}
+		d.wantBlocked(10, true)
+		d.admit(http.StatusOK, `{"accounts":17,"blocked":2,"waiting":15}`, d.look().Digest)
+		suspend(3)
+		d.wantBlocked(13, false)
+		d.send(`"blocked":14`, 0, 15, "")
 	})
 }
 

@@ -113,6 +113,9 @@ func problem(v *fsm.View, past *tenancy.Reader, now time.Time) string {
 	blocked := api.BlockedByBilling(v, past.FormerOwners(v, now.Add(-time.Hour)), now)
 	limit := sync.OnceValue(func() int { return api.BillingRateOf(v).AccountsPerHour }) // slow: it counts the accounts of all VMs
 	for _, actor := range slices.Sorted(maps.Keys(blocked)) {
+		if now.Sub(syncstate.ReadRun(v, actor, fsm.ReasonUnpaid).Limit.ExceededAt) < time.Hour { // an admin knows of it
+			continue
+		}
 		if n := len(blocked[actor]); syncstate.ScopeOf(v, actor) == fsm.ScopeBilling && n >= limit() {
 			out = append(out, fmt.Sprintf("%s has blocked %d accounts for unpaid within an hour, which is the limit", actor, n))
 		}

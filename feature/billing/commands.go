@@ -15,7 +15,7 @@ import (
 type billingCommands struct {
 	Billing struct {
 		Report       reportCmd       `cmd:"" help:"Report services by a table: block the VMs of suspended ones, and unblock those of active ones."`
-		Admit        admitCmd        `cmd:"" several:"" help:"Let a report or sync that the hourly limit has stopped block its debtors, once."`
+		Admit        admitCmd        `cmd:"" several:"" help:"Show the debtors that the hourly limit has stopped, and block exactly these."`
 		Syncs        syncsCmd        `cmd:"" list:"last_run" help:"List the syncs, with their last run and problems."`
 		Services     servicesCmd     `cmd:"" several:"" list:"" help:"List the services of billing systems, with their VMs."`
 		Rebind       rebindCmd       `cmd:"" several:"" help:"Confirm that the VM which a service names now is its VM."`

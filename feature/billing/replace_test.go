@@ -143,6 +143,45 @@ func TestTwoLiveCronJobsDoNotTradeBlocks(t *testing.T) {
 	b.expect("", "")
 }
 
+func TestARegularJobIsReplacedOnlyOnceItHasStopped(t *testing.T) {
+	for name, stop := range map[string]func(*bed){
+		"it misses a run":      func(b *bed) { b.later(20 * time.Minute) },
+		"its token is deleted": func(b *bed) { b.f.Apply(fsm.DeleteToken{Name: "job"}) },
+		"an admin forgets it": func(b *bed) {
+			b.want(http.StatusNoContent, "", http.MethodDelete, syncsPath+"?actor=token:job", apitest.Tokens()["root"], "")
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			b := newShop(t)
+			job := b.addToken("job", fsm.ScopeOperator)
+			for range 3 {
+				b.later(time.Hour)
+				b.tableAs(job, "", annOwes...)
+			}
+			for range 2 { // a trial between two runs
+				b.later(25 * time.Minute)
+				b.tableAs("shop-token", "", allPaid...)
+				b.expect("a", "")
+			}
+			stop(b)
+			b.tableAs("shop-token", "", allPaid...)
+			b.expect("", "")
+		})
+	}
+}
+
+func TestAStoppedHandOverAdmitsOnlyItsNewDebtors(t *testing.T) {
+	b, _ := reportedByHand(t)
+	d := &debtorFeed{bed: b, actor: "token:shop"}
+	b.f.Apply(shared.BillingRates.Put(api.BillingLimit, shared.BillingRate{AccountsPerHour: 1}, nil))
+	allOwe := []string{"1 a suspended", "2 b suspended", "3 c suspended"}
+	b.tableAs("shop-token", "", allOwe...)
+	d.admit(http.StatusOK, `"blocked":2`, d.look().Digest)
+	b.tableAs("shop-token", "", allOwe...)
+	b.wantSystems("shop")
+	b.expect("a b c", "")
+}
+
 func TestBlocksPassThroughSeveralReplacements(t *testing.T) {
 	b, _ := reportedByHand(t)
 	b.tableAs(b.addToken("second", fsm.ScopeOperator), "", annOwes...)

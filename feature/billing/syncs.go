@@ -74,7 +74,7 @@ func forgetSync(ctx context.Context, f api.Fleet, in *forgetInput) (*struct{}, e
 	if state.Revision == 0 {
 		return nil, api.Refuse(wire.CodeNotFound, "%q has no sync for %q; palisade billing syncs lists them", in.Actor, in.Reason)
 	}
-	var deletions []fsm.Op
+	deletions := state.StoreDebtors(nil)
 	for _, s := range state.Services() {
 		deletions = append(deletions, state.DeleteService(s.ID))
 	}

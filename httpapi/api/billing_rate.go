@@ -39,8 +39,7 @@ const leastBillingRate, billingRatePart = 5, 4
 const billingHour = time.Hour
 
 // BlockedByBilling returns, for each caller, the accounts that it has blocked with the reason unpaid in the last hour, and that are still
-// blocked. Blocks that an admin has admitted do not count. former maps VMs that changed hands in that hour to their earlier owners; see
-// Past.FormerOwners.
+// blocked. former maps VMs that changed hands in that hour to their earlier owners; see Past.FormerOwners.
 func BlockedByBilling(v *fsm.View, former map[string]string, now time.Time) map[string]map[string]bool {
 	return blockedByBilling(v, former, now, false)
 }
@@ -53,17 +52,11 @@ func blockedByBilling(v *fsm.View, former map[string]string, now time.Time, with
 		}
 		maps.Copy(out[actor], accounts)
 	}
-	admittedUntil := map[string]time.Time{}
-	for run := range syncstate.Runs(v) {
-		if run.Reason == fsm.ReasonUnpaid {
-			admittedUntil[run.Actor] = run.Limit.CountedAfter
-		}
-	}
 	for b := range v.BlocksBefore("") {
 		if now.Sub(b.CreatedAt) >= billingHour {
 			break
 		}
-		if b.Reason == fsm.ReasonUnpaid && (withLifted || !b.State.Over()) && b.CreatedAt.After(admittedUntil[b.Actor]) {
+		if b.Reason == fsm.ReasonUnpaid && (withLifted || !b.State.Over()) {
 			add(b.Actor, accountsOf(v, former, b.Target))
 		}
 	}

@@ -17,12 +17,8 @@ func (s *Shared) IsFarBelowLimit(ctx context.Context, targets []fsm.Target) bool
 }
 
 func isFarBelowLimit(index *syncstate.BlockIndex, source syncstate.Source, actor string, now time.Time, targets []fsm.Target) bool {
-	after := now.Add(-billingHour)
-	if admitted := syncstate.ReadRun(source.View(), actor, fsm.ReasonUnpaid).Limit.CountedAfter; admitted.After(after) {
-		after = admitted
-	}
 	const clockStep = 24 * time.Hour // blocks count again if the clock is set back
-	v, blocks := index.Recent(source, actor, after, now.Add(-clockStep))
+	v, blocks := index.Recent(source, actor, now.Add(-billingHour), now.Add(-clockStep))
 	accounts := 0
 	for _, b := range blocks {
 		accounts += maxAccountsOf(v, b.Target)

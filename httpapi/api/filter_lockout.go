@@ -20,11 +20,28 @@ func (p *MistakeCheck) lockouts(op fsm.Op) (*fsm.Block, []shutout.Lockout) {
 	if patch, _ := op.(fsm.PatchBlock); !add.IsFilter() && !patch.EditsFilter() {
 		return nil, nil
 	}
-	res, _ := p.view.Try(fsm.Command{Actor: p.caller.Actor, Time: p.now, Op: op})
+	res, _ := p.filters.Try(fsm.Command{Actor: p.caller.Actor, Time: p.now, Op: op})
 	if res.Err != nil {
 		return nil, nil
 	}
-	return res.Block, shutout.Find(p.view, res.Block)
+	return res.Block, shutout.Find(p.filters, res.Block)
+}
+
+// Accept says that an op of a bulk request will be committed. The request's later filters are then compared with its result.
+func (p *MistakeCheck) Accept(op fsm.Op) {
+	changesFilter := false
+	switch op := op.(type) {
+	case fsm.AddBlock:
+		changesFilter = op.IsFilter()
+	case fsm.PatchBlock:
+		changesFilter = op.EditsFilter()
+	case fsm.LiftBlock:
+		b, known := p.filters.Block(op.ID)
+		changesFilter = known && b.IsFilter()
+	}
+	if changesFilter {
+		p.filters = p.filters.After(fsm.Command{Actor: p.caller.Actor, Time: p.now, Op: op})
+	}
 }
 
 // shutsOut refuses an op that shuts out allowed senders. override says how the caller can insist.
@@ -33,7 +50,7 @@ func (p *MistakeCheck) shutsOut(op fsm.Op, override string) *fsm.Error {
 	if len(found) == 0 {
 		return nil
 	}
-	remedy := shutout.KeepBoth(p.view, b, found)
+	remedy := shutout.KeepBoth(p.filters, b, found)
 	p.facts = &wire.Facts{Filter: found[0].Filter.ID, Sender: PrefixText(found[0].Senders[0]), Command: remedy.Command}
 	var advice string
 	switch {

@@ -20,6 +20,8 @@ type MistakeCheck struct {
 	caller *Caller
 	view   *fsm.View
 	now    time.Time
+	// filters is view after the request's earlier changes of filters; see Accept.
+	filters *fsm.View
 	// administrators returns who administers the fleet, and from which addresses. It searches the state only once for all blocks of a
 	// request.
 	administrators func() []fsm.Administrator
@@ -42,7 +44,7 @@ type MistakeCheck struct {
 // NewMistakeCheck returns a check for the ops of one request.
 func (s *Shared) NewMistakeCheck(ctx context.Context, v *fsm.View) *MistakeCheck {
 	return &MistakeCheck{
-		caller: CallerOf(ctx), view: v, now: s.Clock(), past: s.Opts.Past, administrators: sync.OnceValue(v.Administrators),
+		caller: CallerOf(ctx), view: v, filters: v, now: s.Clock(), past: s.Opts.Past, administrators: sync.OnceValue(v.Administrators),
 		wideLists: map[string][]string{}, listsOverLimit: map[string]bool{},
 		allowance: newAllowance(CallerOf(ctx), v, s.Opts.Backend.View),
 	}

@@ -87,6 +87,7 @@ type Bulk struct {
 	Key    string // idempotency key, at most 240 bytes; random if empty
 	Atomic bool   // all elements or none
 	DryRun bool   // change nothing
+	Force  bool   // the new blocks may exceed the limit of VMs
 }
 
 // BulkBlocks adds, lifts and changes the blocks of a body of JSON lines (see wire.BulkOp) and returns a result for each element. An error
@@ -95,7 +96,7 @@ func (c *Client) BulkBlocks(ctx context.Context, body []byte, b Bulk) ([]BulkRes
 	var results []BulkResult
 	q := Write{Key: b.Key}.call(http.MethodPost, "/v1/blocks/bulk", nil, nil)
 	q.lines, q.wait = body, bulkWait
-	setFlags(q.query, map[string]bool{"atomic": b.Atomic, "dry_run": b.DryRun})
+	setFlags(q.query, map[string]bool{"atomic": b.Atomic, "dry_run": b.DryRun, "force": b.Force})
 	q.read = func(answer []byte) error {
 		var err error
 		results, err = bulkResults(answer)
@@ -113,6 +114,7 @@ type Sync struct {
 	EndsAt       time.Time
 	Duration     string // instead of EndsAt, counted from the start of each new block
 	AllowLifting int    // how many may be lifted even if that is more than half
+	Force        bool   // the new blocks may exceed the limit of VMs
 	DryRun       bool
 	By           string // the lines name VMs by nothing but this: id, name or address
 	Column       string // name or number of a table's column with the names; if empty, the server finds it
@@ -137,7 +139,7 @@ func (c *Client) SyncBlocks(ctx context.Context, reason string, lines []byte, s 
 	if s.AllowLifting > 0 {
 		q.query.Set("allow_lifting", strconv.Itoa(s.AllowLifting))
 	}
-	setFlags(q.query, map[string]bool{"dry_run": s.DryRun})
+	setFlags(q.query, map[string]bool{"dry_run": s.DryRun, "force": s.Force})
 	return result[SyncResult](ctx, c, q)
 }
 

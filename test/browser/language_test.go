@@ -91,7 +91,7 @@ func TestSlowRefusalsInRussian(t *testing.T) {
 	b.go_("/")
 	for _, c := range []struct{ target, want string }{
 		{node.Addresses[0], "Адрес " + node.Addresses[0] + " под защитой"},
-		{"100.64.0.0/14", "Слишком широко: без подтверждения одна блокировка может затронуть"},
+		{"100.64.0.0/14", "Слишком широко: без подтверждения один запрос может затронуть"},
 	} {
 		b.until("the overview is shown", `document.querySelector('[data-node]')`)
 		b.press("b")

@@ -52,6 +52,7 @@ func TestSlowAnAdminNeedsNoTerminal(t *testing.T) {
 	b.chooseNewOnly()
 	b.suspendCustomer(l)
 	b.rebindService(l)
+	b.admitDebtors()
 
 	b.click("Nodes")
 	b.click("Backups")
@@ -147,6 +148,26 @@ func (b *tab) rebindService(l *rig.Rig) {
 	b.click("Rebind 18")
 	b.confirm("Rebind")
 	b.until("the service is detached", says(`[data-services] [data-service="18"]`, "No match"))
+}
+
+// admitDebtors has the hourly limit stop a sync, and admits its debtors after they have changed once.
+func (b *tab) admitDebtors() {
+	sync := func(accounts string) {
+		b.js(`fetch('/v1/sync/unpaid?names=account&allow_lifting=9', {method: 'PUT',
+			headers: {'Palisade-CSRF': '1', 'Content-Type': 'text/plain'}, body: `+quote(accounts)+`}).then(r => r.ok)`, new(bool))
+	}
+	b.js(`fetch('/v1/billing-limit', {method: 'PUT', headers: {'Palisade-CSRF': '1', 'Content-Type': 'application/json'},
+		body: '{"accounts_per_hour":1}'}).then(r => r.ok)`, new(bool))
+	sync("ann\nbob")
+	b.click("Admit")
+	b.until("the debtors are named", says("dialog [data-debtors]", "bob"))
+	b.checkLayout("admission")
+	sync("ann\ncarl")
+	b.confirm("Admit")
+	b.until("the new debtors are named", says("dialog [data-debtors]", "carl")+" && "+says("dialog", "nobody was admitted"))
+	b.confirm("Admit")
+	b.until("they are admitted", `!document.querySelector('dialog[open], [data-syncs] .warn')`)
+	sync("")
 }
 
 // reportServices sends a billing system's report. services is a JavaScript expression for an array.

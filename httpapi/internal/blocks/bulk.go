@@ -43,6 +43,7 @@ const (
 type bulkInput struct {
 	api.WriteInput
 	Atomic      bool   `query:"atomic" doc:"true: all elements or none, in one commit; at most 10,000 elements and 8 MB"`
+	Force       bool   `query:"force" doc:"true: the new blocks may together be on more VMs than the setting max_vms. Only for admins"`
 	ContentType string `header:"Content-Type" doc:"application/jsonl, application/x-ndjson or application/json"`
 }
 
@@ -65,6 +66,9 @@ func (s *Resource) bulkRoute() api.Route {
 		if err := in.check(); err != nil {
 			return nil, err
 		}
+		if p := api.CheckForce(api.CallerOf(ctx), in.Force); p != nil {
+			return nil, p
+		}
 		return &api.Raw{Body: func(c huma.Context) {
 			r, w := humachi.Unwrap(c)
 			s.bulk(ctx, w, r, in, c.Operation().Metadata[decoderKey].(*bulkDecoder))
@@ -76,6 +80,7 @@ func (s *Resource) bulkRoute() api.Route {
 		Description: "The body is one JSON object on each line: {\"add\":{…}} or just the body of POST /v1/blocks, {\"lift\":{\"id\":…}}, " +
 			"{\"lift\":{\"target\":{…},\"reason\":…}} or {\"patch\":{\"id\":…,…}}. The response has a BulkResult on each line, in the same order: " +
 			"every element is done or refused by itself, in commits of up to 2,500. With atomic=true all are done, or none and the response is 409. " +
+			"If the new blocks together are on more VMs than the setting max_vms, all elements except lifts are refused. " +
 			"If a commit fails, the elements after it are not tried; the same request with the same Idempotency-Key goes on where it stopped."},
 		answer, api.BillingInPart, api.Documented(describe), api.ReadsItself(body))
 }
@@ -141,6 +146,9 @@ func (s *Resource) bulk(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	reader := bulkReader{
 		lines: bufio.NewReaderSize(&body.text, MaxBulkLine), decode: d, caller: api.CallerOf(ctx), find: s.Finder(ctx),
 		mistakes: s.bulkCheck(ctx, in.Key),
+	}
+	if !in.Force {
+		reader.checkVMLimit(s.Opts.Backend.View(), &body.text)
 	}
 	if err := b.read(&reader); err != nil {
 		api.WriteError(w, err)

@@ -76,6 +76,8 @@ type bulkReader struct {
 	caller   *api.Caller
 	find     func(id string) (*fsm.Block, error)
 	mistakes *api.MistakeCheck
+
+	overLimit, laterOverLimit *wire.Problem // for the next element and for those after it; see checkVMLimit
 }
 
 // elements iterates over the lines of the request. Lines are decoded in advance, while the previous chunk is being committed. Permissions
@@ -121,7 +123,14 @@ func (r *bulkReader) refusal(e *element) *wire.Problem {
 	if err := api.Permit(r.caller, e.op, r.find); err != nil {
 		return api.ProblemIn(err)
 	}
-	return r.mistakes.Refusal(e.op, false, e.fields)
+	if p := r.limitRefusal(e.op); p != nil {
+		return p
+	}
+	p := r.mistakes.Refusal(e.op, false, e.fields)
+	if p == nil {
+		r.mistakes.Accept(e.op)
+	}
+	return p
 }
 
 // readLine returns the next line, which is valid until the next call. If the line is too long, it is skipped, and long is true.

@@ -1,6 +1,9 @@
 package blocks
 
-import "io"
+import (
+	"io"
+	"slices"
+)
 
 // parts is a queue of bytes for large documents. Unlike a bytes.Buffer, it does not copy its content when it grows, and it frees memory as
 // soon as that was read.
@@ -22,6 +25,9 @@ func (p *parts) Write(b []byte) (int, error) {
 	}
 	return len(b), nil
 }
+
+// clone returns a queue from which the same bytes can be read.
+func (p *parts) clone() *parts { return &parts{slices.Clone(p.list)} }
 
 // Read implements io.Reader.
 func (p *parts) Read(b []byte) (int, error) {

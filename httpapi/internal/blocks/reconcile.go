@@ -79,14 +79,11 @@ func (s *Resource) reconcile(ctx context.Context, in *reconcileInput) (*reconcil
 	if err != nil {
 		return nil, api.ReadFault(err)
 	}
-	r := &reconcileRun{
-		syncRun:  syncRun{s: s, ctx: ctx, in: options, like: like, out: wire.SyncResult{DryRun: in.DryRun, Results: []wire.BulkResult{}}},
-		refusals: map[string]string{}, asked: map[string]bool{}, platformOwns: map[string]bool{}, newOwners: map[string]string{},
-		report: services.Report{
-			QueriedAt: in.QueriedAt, Complete: in.Complete, ByName: in.By == "name", SetOwners: in.SetOwners,
-			KeepDebtors: in.KeepDebtors, AllowLifting: in.AllowLifting, AssumedPrefix: in.AssumedPrefix,
-		},
-	}
+	run := &syncRun{s: s, ctx: ctx, in: options, like: like, out: wire.SyncResult{DryRun: in.DryRun, Results: []wire.BulkResult{}}}
+	r := newReconcileRun(run, &services.Report{
+		QueriedAt: in.QueriedAt, Complete: in.Complete, ByName: in.By == "name", SetOwners: in.SetOwners,
+		KeepDebtors: in.KeepDebtors, AllowLifting: in.AllowLifting, AssumedPrefix: in.AssumedPrefix,
+	})
 	read := r.readLines
 	if in.Format == "table" {
 		read = r.readTable

@@ -24,7 +24,10 @@ func (r *reconcileRun) replaceSystem(changes *syncPlan, replacement *services.Re
 		}
 	}
 	if r.checkLimit(&after, targets) != nil {
-		r.replacesNothing = true
+		r.replacesNothing, r.newDebtors = true, map[fsm.Target]bool{}
+		for _, t := range targets {
+			r.newDebtors[t] = true
+		}
 		return r.applyReport(changes)
 	}
 	if r.in.DryRun {

@@ -32,11 +32,20 @@ type reconcileRun struct {
 
 	replaced        []string // the billing systems whose place the caller has taken
 	replacesNothing bool
+	// newDebtors is set if the hourly limit has stopped a replacement. It has the debtors that would have got a block even after that.
+	newDebtors map[fsm.Target]bool
 
 	trustsNames, trustsAddresses bool
 	ownersWarning                string // see checkNames
 	// newOwners has the owners that earlier plans of the request have proposed, by service.
 	newOwners map[string]string
+}
+
+func newReconcileRun(run *syncRun, report *services.Report) *reconcileRun {
+	return &reconcileRun{
+		syncRun: *run, report: *report,
+		refusals: map[string]string{}, asked: map[string]bool{}, platformOwns: map[string]bool{}, newOwners: map[string]string{},
+	}
 }
 
 func (r *reconcileRun) applyReport(changes *syncPlan) error {
@@ -81,7 +90,7 @@ func (r *reconcileRun) applyReport(changes *syncPlan) error {
 	if err := r.commit(changes); err != nil {
 		return err
 	}
-	if err := r.recordLimit(changes, r.report.Complete && !r.plan.Outdated); err != nil {
+	if err := r.recordLimit(changes, r.outcomeOfReport(changes)); err != nil {
 		return err
 	}
 	var lines []fsm.Op

@@ -69,6 +69,7 @@ func (s *Resource) Routes() []api.Route {
 			s.blockReceipts, api.BillingInPart),
 		s.syncRoute(),
 		s.reconcileRoute(),
+		s.admitRoute(),
 		api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/schedule", ID: "schedule", Scope: fsm.ScopeViewer,
 			Summary: "List the blocks that will start or end by themselves, soonest first"},
 			s.schedule),

@@ -39,6 +39,7 @@ type syncInput struct {
 	EndsAt       time.Time `query:"ends_at" doc:"When all these blocks end by themselves. If it is missing, existing blocks keep their end"`
 	Duration     string    `query:"duration" maxLength:"32" doc:"Instead of ends_at: how long after its start each new block ends" example:"30d"`
 	AllowLifting int       `query:"allow_lifting" minimum:"0" doc:"How many blocks may be lifted even if that is more than half of the caller's blocks for the reason. More are refused, because the list may be empty or cut off by mistake"`
+	Force        bool      `query:"force" doc:"true: the new blocks may together be on more VMs than the setting max_vms. Only for admins, and not for the reason unpaid"`
 
 	request huma.Context
 }
@@ -109,10 +110,12 @@ func (in *syncInput) check(c *api.Caller) *wire.Problem {
 		return api.RefuseField("query.owner_column", in.OwnerColumn, "is for lists of VMs; give by=id, by=name or by=address")
 	case c.Scope == fsm.ScopeBilling && in.Reason != fsm.ReasonUnpaid:
 		return api.NotBillable(c, fsm.ScopeOperator, "path.reason", in.Reason)
+	case in.Force && in.Reason == fsm.ReasonUnpaid:
+		return api.RefuseField("query.force", true, "does not lift the hourly limit for unpaid; use palisade billing admit after the run")
 	case strings.Trim(in.Reason, "abcdefghijklmnopqrstuvwxyz0123456789_-") != "":
 		return api.RefuseField("path.reason", in.Reason, "%q has characters other than a-z 0-9 _ -", in.Reason)
 	}
-	return nil
+	return api.CheckForce(c, in.Force)
 }
 
 // block returns the op for the new blocks of the request, without a target.

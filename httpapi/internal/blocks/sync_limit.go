@@ -2,6 +2,7 @@ package blocks
 
 import (
 	"fmt"
+	"slices"
 
 	"al.essio.dev/pkg/shellescape"
 
@@ -14,9 +15,8 @@ import (
 // stoppedByLimit is the problem of each line whose block the hourly limit has stopped.
 const stoppedByLimit = "not blocked, because the hourly limit has stopped all new blocks"
 
-// limitStop is the refusal of all new blocks of a sync or report, because together they would exceed the hourly limit.
+// limitStop is the refusal of the new blocks of a sync or report, because together they would exceed the hourly limit.
 type limitStop struct {
-	accounts int // that the blocks would have cut off
 	// first is the problem of the first line whose block is stopped, and says what to do. others is that of the other lines.
 	first, others *wire.Problem
 }
@@ -26,8 +26,8 @@ func (s *limitStop) refuses(e *element) bool {
 	return s != nil && (e.problem == s.first || e.problem == s.others)
 }
 
-// applyLimit refuses all new blocks of a plan if together they exceed the hourly limit. A wrong query would otherwise cut off as many
-// paying customers as the limit allows.
+// applyLimit refuses all new blocks of a plan if together they exceed the limit for their reason, except those that an admin has admitted.
+// A wrong query would otherwise cut off as many paying customers as the limit allows.
 func (r *syncRun) applyLimit(plan *syncPlan) {
 	var adds []*element
 	var targets []fsm.Target
@@ -37,6 +37,16 @@ func (r *syncRun) applyLimit(plan *syncPlan) {
 			adds, targets = append(adds, e), append(targets, add.Target)
 		}
 	}
+	switch {
+	case len(adds) == 0:
+		return
+	case r.in.Reason != fsm.ReasonUnpaid:
+		r.applyVMLimit(plan, adds)
+		return
+	}
+	admitted := plan.state.Debtors(r.s.Now()).Admitted()
+	adds = slices.DeleteFunc(adds, func(e *element) bool { return admitted[e.op.(fsm.AddBlock).Target] })
+	plan.usesAdmission = len(adds) < len(targets)
 	if plan.stop = r.checkLimit(plan, targets); plan.stop == nil {
 		return
 	}
@@ -46,56 +56,146 @@ func (r *syncRun) applyLimit(plan *syncPlan) {
 	adds[0].problem = plan.stop.first
 }
 
-// checkLimit returns nil if the run may block the targets.
+// applyVMLimit refuses all new blocks if together they are on more VMs than one block may be.
+func (r *syncRun) applyVMLimit(plan *syncPlan, adds []*element) {
+	if r.in.Force {
+		return
+	}
+	count := api.NewVMCount(plan.caller, plan.view, plan.view)
+	for _, e := range adds {
+		count.Add(e.op.(fsm.AddBlock))
+	}
+	if first, others := count.Refusals(); first != nil {
+		for _, e := range adds {
+			e.problem = others
+		}
+		adds[0].problem = first
+	}
+}
+
+// checkLimit returns nil if the run may block all the targets for the reason unpaid. Admitted ones need no room within the limit, but use
+// it up. Otherwise a wrong query would cut off further customers along with them.
 func (r *syncRun) checkLimit(plan *syncPlan, targets []fsm.Target) *limitStop {
-	if r.in.Reason != fsm.ReasonUnpaid || len(targets) == 0 || r.s.IsFarBelowLimit(r.ctx, targets) {
+	isAdmitted := plan.state.Debtors(r.s.Now()).Admitted()
+	admitted := slices.DeleteFunc(slices.Clone(targets), func(t fsm.Target) bool { return !isAdmitted[t] })
+	if len(admitted) == len(targets) || r.repeats == nil && r.s.IsFarBelowLimit(r.ctx, targets) {
 		return nil
 	}
-	use := r.s.NewMistakeCheck(r.ctx, plan.view).UseOfLimit(targets)
-	if !use.Exceeded() {
-		return nil
-	}
-	if extra := plan.state.Limit.Extra(r.s.Now()); extra > 0 && use.More <= extra+use.Limit { // more debtors may have come since
-		r.admitted = use.More
+	check := r.s.NewMistakeCheck(r.ctx, plan.view)
+	use, ofAdmitted := check.UseOfLimit(targets), check.UseOfLimit(admitted).More
+	use.Blocked, use.More = use.Blocked+ofAdmitted, use.More-ofAdmitted
+	if !use.Exceeded() && r.repeats == nil {
 		return nil
 	}
 	var earlier string
 	if use.Blocked > 0 {
 		earlier = fmt.Sprintf(", with %d blocked already", use.Blocked)
 	}
+	outcome := "no block is added"
+	if len(admitted) > 0 {
+		outcome = "only the admitted debtors are blocked"
+	}
 	advice := "If they are all in debt, an admin runs: palisade billing admit " + shellescape.Quote(plan.caller.Actor)
 	if r.in.DryRun {
 		advice = "An admin can admit it after a real run"
 	}
 	return &limitStop{
-		accounts: use.More,
-		first: api.Refuse(wire.CodeTooMany, "no block is added, because the query may be wrong: it would cut off %d accounts, and the limit "+
-			"is %d in an hour%s. Payments still count. %s", use.More, use.Limit, earlier, advice),
+		first: api.Refuse(wire.CodeTooMany, "%s, because the query may be wrong: it would cut off %d accounts, and the limit "+
+			"is %d in an hour%s. Payments still count. %s", outcome, use.More, use.Limit, earlier, advice),
 		others: api.Refuse(wire.CodeTooMany, stoppedByLimit),
 	}
 }
 
-// recordLimit stores that the hourly limit has stopped this run, or that the run has used an admin's admission. A run within the limit
-// clears an earlier stop if complete is true, which means that it listed all debtors.
-func (r *syncRun) recordLimit(plan *syncPlan, complete bool) error {
-	before := plan.state.Limit
-	after := before
-	switch {
-	case plan.stop != nil && complete:
-		after = syncstate.Limit{Stopped: plan.stop.accounts, CountedAfter: before.CountedAfter}
-	case plan.stop != nil:
-		after.Stopped = max(before.Stopped, plan.stop.accounts)
-	case r.admitted > 0 && !complete && r.admitted < before.Admitted: // a single suspension has come before the report that was admitted
-		after.Admitted -= r.admitted
-	case r.admitted > 0:
-		after = syncstate.Limit{CountedAfter: r.s.Opts.Backend.View().Time()}
-	case complete, r.out.Blocked > 0 && plan.state.QueriedAt.IsZero(): // the second case: the system sends no complete reports
-		after = syncstate.Limit{CountedAfter: before.CountedAfter}
-	}
-	if after == before {
+// limitOutcome is what a run has found out about the debtors that the hourly limit stops.
+type limitOutcome struct {
+	complete bool              // it has listed all debtors
+	stopped  syncstate.Debtors // by this run
+	// settles reports whether the run has decided anew about a debtor of an earlier run.
+	settles func(*syncstate.Debtor) bool
+}
+
+// recordLimit stores the debtors that wait for an admission, or for their admitted blocks.
+func (r *syncRun) recordLimit(plan *syncPlan, outcome limitOutcome) error {
+	state, now := plan.state, r.s.Now()
+	before := state.Limit
+	if plan.stop == nil && before.Stopped == 0 && before.Parts == 0 {
 		return nil
 	}
-	plan.state.Limit = after
-	_, err := r.write(plan.state, nil)
+	stopped := map[fsm.Target]bool{}
+	for i := range outcome.stopped {
+		stopped[outcome.stopped[i].Target()] = true
+	}
+	all := slices.DeleteFunc(state.Debtors(now), func(d syncstate.Debtor) bool { return stopped[d.Target()] || outcome.settles(&d) })
+	all = append(all, outcome.stopped...)
+	ops := state.StoreDebtors(all)
+	state.Limit.Stopped = all.Waiting().Accounts()
+	if !outcome.complete && before.Parts == 0 && !state.QueriedAt.IsZero() { // an older release has stopped a report, and stored no names
+		state.Limit.Stopped = max(state.Limit.Stopped, before.Stopped)
+	}
+	if plan.usesAdmission {
+		state.Limit.ExceededAt = now.UTC()
+	}
+	if state.Limit == before && len(ops) == 0 {
+		return nil
+	}
+	_, err := r.write(state, ops)
 	return err
+}
+
+// request returns the parameters with which the run can be repeated.
+func (r *syncRun) request() syncstate.Request {
+	if r.repeats != nil {
+		return *r.repeats
+	}
+	return syncstate.Request{
+		ReceivedAt: r.s.Now().UTC(), By: r.in.By, Kind: r.in.Kind, Note: r.in.Note, EndsAt: r.in.EndsAt.UTC(), Duration: r.in.Duration,
+	}
+}
+
+// outcomeOfList returns what a list says about the debtors.
+func (r *syncRun) outcomeOfList(plan *syncPlan) limitOutcome {
+	outcome := limitOutcome{complete: true, settles: func(*syncstate.Debtor) bool { return true }}
+	request := r.request()
+	for i := range plan.elements {
+		if e := &plan.elements[i]; plan.stop.refuses(e) {
+			add := e.op.(fsm.AddBlock)
+			outcome.stopped = append(outcome.stopped, syncstate.Debtor{
+				Identity: syncstate.Identify(plan.view, add.Target), Request: request,
+				Line: plan.newLines[add.Target], Replaces: add.Replaces,
+			})
+		}
+	}
+	return outcome
+}
+
+// outcomeOfReport returns what a report says about the debtors.
+func (r *reconcileRun) outcomeOfReport(plan *syncPlan) limitOutcome {
+	outcome := limitOutcome{complete: r.report.Complete && !r.plan.Outdated}
+	isCurrent := map[string]bool{}
+	if plan.state.Limit.Parts > 0 {
+		for i := range r.plan.Results {
+			isCurrent[r.plan.Results[i].ID] = !r.plan.Results[i].Outdated
+		}
+	}
+	outcome.settles = func(d *syncstate.Debtor) bool {
+		current, listed := isCurrent[d.Service]
+		return current || !listed && outcome.complete
+	}
+	request := r.request()
+	request.QueriedAt, request.AssumedPrefix = r.report.QueriedAt.UTC(), r.report.AssumedPrefix
+	request.SetOwners, request.KeepDebtors = r.report.SetOwners, r.report.KeepDebtors
+	for i := range plan.elements {
+		e := &plan.elements[i]
+		if !plan.stop.refuses(e) {
+			continue
+		}
+		target, line := e.op.(fsm.AddBlock).Target, &r.report.Services[e.line-1]
+		if r.newDebtors == nil || r.newDebtors[target] {
+			outcome.stopped = append(outcome.stopped, syncstate.Debtor{
+				Identity: syncstate.Identify(plan.view, target), Request: request,
+				Service: line.ID, Client: line.Client, Name: line.VM, Note: line.Note,
+			})
+		}
+	}
+	return outcome
 }

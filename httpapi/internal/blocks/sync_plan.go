@@ -40,6 +40,8 @@ type syncPlan struct {
 	// elements are the changes and the refused lines.
 	elements []element
 	stop     *limitStop // nil unless the hourly limit has stopped the new blocks
+	// usesAdmission is true if the plan blocks a debtor that an admin has admitted.
+	usesAdmission bool
 }
 
 // read plans what the lines of a list need. It returns why the whole list is refused, nil if it is not.

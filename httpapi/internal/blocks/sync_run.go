@@ -38,8 +38,8 @@ type syncRun struct {
 	out     wire.SyncResult
 	index   uint64       // of the state that the answer describes
 	changed []*fsm.Block // blocks that were added, changed or lifted, in this order
-	// admitted is the number of accounts that the run blocks with an admin's consent; 0 if it is within the hourly limit.
-	admitted int
+	// repeats is the stopped request for whose admitted debtors an admin makes this run. It then blocks nobody else.
+	repeats *syncstate.Request
 }
 
 // run plans and commits the changes. Each write is refused if another sync has written since the plan, so concurrent syncs take effect one
@@ -122,7 +122,7 @@ func (r *syncRun) applyList(plan *syncPlan) error {
 	if r.in.DryRun {
 		return nil
 	}
-	if err := r.recordLimit(plan, true); err != nil {
+	if err := r.recordLimit(plan, r.outcomeOfList(plan)); err != nil {
 		return err
 	}
 	// If another sync has come between, it has taken over the new blocks, see syncstate.State.Own.

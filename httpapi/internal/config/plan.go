@@ -71,7 +71,24 @@ func (p *planner) plan(ctx context.Context, request *fleetconfig.ConfigRequest) 
 	for _, s := range failed {
 		found.addProblem(s.path, s.problem)
 	}
-	return found.problem(wire.CodeInvalid)
+	if err := found.problem(wire.CodeInvalid); err != nil {
+		return err
+	}
+	return p.checkVMLimit(ctx)
+}
+
+// checkVMLimit refuses a file whose new blocks together are on more VMs than one block may be.
+func (p *planner) checkVMLimit(ctx context.Context) error {
+	count := api.NewVMCount(api.CallerOf(ctx), p.base, p.draft.view)
+	for _, op := range p.draft.ops {
+		if add, adds := op.(fsm.AddBlock); adds {
+			count.Add(add)
+		}
+	}
+	if refusal, _ := count.Refusals(); refusal != nil {
+		return refusal
+	}
+	return nil
 }
 
 // run takes steps, and repeats the refused ones as long as others succeed. It returns those that are still refused.

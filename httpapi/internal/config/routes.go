@@ -38,7 +38,7 @@ func (r *Resource) Routes() []api.Route {
 	post := func(verb, summary string) api.Operation {
 		return api.Operation{
 			Method: http.MethodPost, Path: "/v1/config/" + verb, ID: verb + "-config", Summary: summary, Scope: fsm.ScopeAdmin,
-			Codes:   []wire.Code{wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
+			Codes:   []wire.Code{wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade, wire.CodeTooMany},
 			MaxBody: fleetconfig.MaxBytes, Secret: true, NoSideEffects: true,
 		}
 	}

@@ -12,6 +12,8 @@ var (
 	kindRun = objects.Declare(objects.Spec[Run]{Name: "sync"})
 	// kindLines maps the ids of blocks to digests of their lines.
 	kindLines = objects.Declare(objects.Spec[map[string]string]{Name: "sync-lines"})
+	// kindDebtors has the debtors that the hourly limit has stopped.
+	kindDebtors = objects.Declare(objects.Spec[debtorPart]{Name: "sync-debtors"})
 	// kindService has no Owner: a service must outlive its VM, to remember that the next VM with that id is another one.
 	kindService = objects.Declare(objects.Spec[Service]{Name: "billing-service", Limit: MaxServices})
 	// liveServicesByClient finds the services of an account that billing still reports as active or suspended.

@@ -51,7 +51,7 @@ func (s *State) replacedSystems() []*State {
 // Replace returns the ops by which this billing system takes the place of another. It gets those of the other's services for which
 // wanted is true, unless it has its own record of them. If the ops stop halfway, the next report makes the rest.
 func (s *State) Replace(other *State, wanted func(*Service) bool) (ops []fsm.Op) {
-	var deletions []fsm.Op
+	deletions := other.StoreDebtors(nil)
 	for _, service := range other.Services() {
 		if _, known := s.Service(service.ID); !known && wanted(&service) {
 			ops = append(ops, s.PutService(service))

@@ -43,7 +43,7 @@ type Run struct {
 	TrustsAddresses bool `json:"trusts_addresses,omitempty"`
 	// ReplacedBy is the billing system that has taken this one's place, until this one runs again.
 	ReplacedBy string `json:"replaced_by,omitempty"`
-	// Limit has the run that the hourly limit has stopped, or its admission.
+	// Limit has the debtors that the hourly limit has stopped.
 	Limit Limit `json:"limit,omitzero"`
 	// Write is a random text, because writing the same data again would not change the revision.
 	Write string `json:"write,omitempty"`

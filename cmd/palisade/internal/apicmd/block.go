@@ -134,6 +134,36 @@ func (c *BlockAddCmd) kind() string {
 	return "drop"
 }
 
+// request returns the block that the flags describe.
+func (c *BlockAddCmd) request() (client.BlockRequest, error) {
+	req := client.BlockRequest{
+		Target: c.target(c.Target), Kind: c.kind(), Direction: cmp.Or(c.Direction, "both"), RedirectTo: c.RedirectTo,
+		Reason: c.Reason, Note: c.Note, PublicNote: c.PublicNote, StartsAt: c.At.Time, EndsAt: c.Until.Time, Duration: string(c.For),
+		ConfirmWithin: string(c.ConfirmWithin), Force: c.Force, Upstream: c.Upstream, PublicOnly: c.PublicOnly,
+		MailCustomer: c.MailCustomer, NewOnly: c.NewOnly,
+	}
+	if c.WhileHeld != nil {
+		req.WhileHeld, req.KeepOnAddress = *c.WhileHeld, !*c.WhileHeld
+	}
+	if c.NewOnly {
+		req.Direction = cmp.Or(c.Direction, "out")
+	}
+	req.Target.AllVMs = c.AllVMs
+	if err := c.addFilter(&req); err != nil {
+		return req, err
+	}
+	if c.In != "" {
+		req.StartsAt = time.Now().Add(c.In.duration())
+	}
+	if c.Rate.given() {
+		req.Rate = (*client.Rate)(&c.Rate)
+	}
+	for _, p := range c.Port {
+		req.Ports = append(req.Ports, client.Port(p))
+	}
+	return req, nil
+}
+
 // Run implements the command.
 func (c *BlockAddCmd) Run(ctx context.Context, g *cli.Globals) error {
 	switch kind := c.kind(); {
@@ -150,30 +180,9 @@ func (c *BlockAddCmd) Run(ctx context.Context, g *cli.Globals) error {
 	if err != nil {
 		return err
 	}
-	req := client.BlockRequest{
-		Target: c.target(c.Target), Kind: c.kind(), Direction: cmp.Or(c.Direction, "both"), RedirectTo: c.RedirectTo,
-		Reason: c.Reason, Note: c.Note, PublicNote: c.PublicNote, StartsAt: c.At.Time, EndsAt: c.Until.Time, Duration: string(c.For),
-		ConfirmWithin: string(c.ConfirmWithin), Force: c.Force, Upstream: c.Upstream, PublicOnly: c.PublicOnly,
-		MailCustomer: c.MailCustomer, NewOnly: c.NewOnly,
-	}
-	if c.WhileHeld != nil {
-		req.WhileHeld, req.KeepOnAddress = *c.WhileHeld, !*c.WhileHeld
-	}
-	if c.NewOnly {
-		req.Direction = cmp.Or(c.Direction, "out")
-	}
-	req.Target.AllVMs = c.AllVMs
-	if err := c.addFilter(&req); err != nil {
+	req, err := c.request()
+	if err != nil {
 		return err
-	}
-	if c.In != "" {
-		req.StartsAt = time.Now().Add(c.In.duration())
-	}
-	if c.Rate.given() {
-		req.Rate = (*client.Rate)(&c.Rate)
-	}
-	for _, p := range c.Port {
-		req.Ports = append(req.Ports, client.Port(p))
 	}
 	if parts := rangeParts(req.Target); len(parts) == 1 {
 		req.Target = client.Target{Prefix: parts[0].String()}

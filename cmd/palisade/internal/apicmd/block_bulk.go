@@ -18,6 +18,7 @@ type BlockBulkCmd struct {
 	File   string `arg:"" help:"File of addresses, as list put takes it, or of JSON lines; - for the standard input. A JSON line is the body of a single block, or {\"add\":…}, {\"lift\":…}, {\"patch\":…}."`
 	Atomic bool   `help:"All elements or none; at most 10,000 elements and 8 MB."`
 	Key    string `sets:"Idempotency-Key" placeholder:"KEY" help:"Idempotency key: for a day, the same file with the same key takes effect only once."`
+	Force  bool   `help:"Allow more newly blocked VMs than one block may have. Needs the role admin."`
 	DryRun bool   `help:"Change nothing; say what would happen."`
 	AddressBlocks
 
@@ -35,7 +36,7 @@ func (c *BlockBulkCmd) Run(ctx context.Context, g *cli.Globals) error {
 	var body []byte
 	switch {
 	case isRequests && hasFlags:
-		return cli.Usagef("the file has requests with their own terms; only --atomic, --key and --dry-run go with it")
+		return cli.Usagef("the file has requests with their own terms; only --atomic, --key, --force and --dry-run go with it")
 	case isRequests, text.Trim(content) == "":
 		if body, err = DecodeText(raw); err != nil {
 			return cli.UsageError{Err: err}
@@ -58,7 +59,7 @@ func (c *BlockBulkCmd) send(ctx context.Context, g *cli.Globals, body []byte) er
 	if err != nil {
 		return err
 	}
-	results, err := api.BulkBlocks(ctx, body, client.Bulk{Key: c.Key, Atomic: c.Atomic, DryRun: c.DryRun})
+	results, err := api.BulkBlocks(ctx, body, client.Bulk{Key: c.Key, Atomic: c.Atomic, DryRun: c.DryRun, Force: c.Force})
 	c.lines.restore(results)
 	var refused []client.BulkResult
 	for i := range results {

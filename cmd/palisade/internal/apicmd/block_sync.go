@@ -28,6 +28,7 @@ type BlockSyncCmd struct {
 	For          span   `sets:"duration" xor:"end" placeholder:"DURATION" help:"New blocks end automatically this long after their start, for example 30d."`
 	Until        moment `sets:"ends_at" xor:"end" placeholder:"TIME" help:"All these blocks end automatically at this time."`
 	AllowLifting int    `placeholder:"N" help:"Lift up to N blocks even if that is more than half of them. Without it, the command refuses that, because the file may be empty or cut off by mistake."`
+	Force        bool   `help:"Allow more newly blocked VMs than one block may have, except for the reason unpaid. Needs the role admin."`
 	DryRun       bool   `help:"Change nothing; say what would happen."`
 }
 
@@ -38,7 +39,7 @@ func (c *BlockSyncCmd) Run(ctx context.Context, g *cli.Globals, api *client.Clie
 		return cli.UsageError{Err: err}
 	}
 	s := client.Sync{
-		By: c.By, Column: c.Column, OwnerColumn: c.OwnerColumn,
+		Force: c.Force, By: c.By, Column: c.Column, OwnerColumn: c.OwnerColumn,
 		Kind: c.Kind, Note: c.Note, EndsAt: c.Until.Time, Duration: string(c.For), AllowLifting: c.AllowLifting, DryRun: c.DryRun,
 	}
 	switch {

@@ -88,6 +88,12 @@ func (g *Globals) RunCommand(ctx context.Context, kctx *kong.Context, resolve Re
 	return err
 }
 
+// A JointChecker is a command that can be refused for its targets together, although each of them alone would pass.
+type JointChecker interface {
+	// CheckTogether gets a copy of the command's struct for each target, before anything is changed.
+	CheckTogether(ctx context.Context, g *Globals, commands []any) error
+}
+
 // batch runs one command for several targets.
 type batch struct {
 	g        *Globals
@@ -111,6 +117,9 @@ func (b *batch) run(ctx context.Context, targets []string) error {
 		}
 	}
 	invocations, err := b.prepare(ctx, targets)
+	if err == nil {
+		err = b.checkTogether(ctx, invocations)
+	}
 	if err != nil {
 		return err
 	}
@@ -159,6 +168,18 @@ func (b *batch) prepare(ctx context.Context, targets []string) ([]invocation, er
 		return nil, &outcome
 	}
 	return invocations, nil
+}
+
+func (b *batch) checkTogether(ctx context.Context, invocations []invocation) error {
+	checker, checks := b.command.Target.Addr().Interface().(JointChecker)
+	if !checks {
+		return nil
+	}
+	commands := make([]any, len(invocations))
+	for i, one := range invocations {
+		commands[i] = one.fields.Interface()
+	}
+	return checker.CheckTogether(ctx, b.g, commands)
 }
 
 func (b *batch) snapshot() reflect.Value {

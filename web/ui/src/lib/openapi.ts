@@ -113,9 +113,12 @@ export interface components {
         };
         Admission: {
             accounts: number;
+            blocked: number;
+            waiting: number;
         };
         AdmitRequest: {
             actor: string;
+            digest: string;
         };
         Advice: {
             /** @enum {string} */
@@ -3137,6 +3140,18 @@ export interface components {
             /** @enum {string} */
             why_code?: "agent_silent" | "unconfirmed" | "no_member" | "unidentified";
         };
+        StoppedDebtor: {
+            account?: string;
+            service?: string;
+            target: components["schemas"]["Target"];
+            vm_name?: string;
+        };
+        StoppedDebtors: {
+            accounts: number;
+            at_once: boolean;
+            digest: string;
+            items: components["schemas"]["StoppedDebtor"][];
+        };
         StoredImage: {
             arch: string;
             digest: string;
@@ -4321,6 +4336,8 @@ export type Status = components["schemas"]["Status"];
 export type StepInForce = components["schemas"]["StepInForce"];
 export type StepRequest = components["schemas"]["StepRequest"];
 export type StillBlocked = components["schemas"]["StillBlocked"];
+export type StoppedDebtor = components["schemas"]["StoppedDebtor"];
+export type StoppedDebtors = components["schemas"]["StoppedDebtors"];
 export type StoredImage = components["schemas"]["StoredImage"];
 export type Successor = components["schemas"]["Successor"];
 export type Successors = components["schemas"]["Successors"];

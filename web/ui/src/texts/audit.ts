@@ -206,6 +206,7 @@ export const kinds: Record<string, Text> = {
   successor: ['VM reinstallation record', 'записи о переустановке машины'],
   successor_follow: ['reinstallation settings', 'настроек переустановки'],
   sync: ['billing sync', 'синхронизации с биллингом'],
+  'sync-debtors': ['debtors stopped by the hourly limit', 'должников, остановленных часовым лимитом'],
   'sync-lines': ['billing sync entries', 'строк синхронизации с биллингом'],
   tenancy: ['ownership history', 'истории владельцев'],
   'tenancy-progress': ['ownership history checkpoint', 'позиции истории владельцев'],

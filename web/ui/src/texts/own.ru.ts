@@ -37,8 +37,8 @@ function tooMany({ administrator, own, accounts, max_vms, max_addresses, filter,
   if (administrator && own) return `Вы работаете с адреса ${administrator}: эта блокировка отрежет вас от всех узлов.`;
   if (administrator) return `С адреса ${administrator} управляют кластером: эта блокировка отрежет его от всех узлов.`;
   if (accounts) return `За последний час вы заблокировали клиентов: ${accounts}. Больше нельзя; предел может поднять администратор.`;
-  if (max_addresses) return `Слишком широко: без подтверждения одна блокировка может затронуть машин: ${max_vms ?? 0}, адресов: ${max_addresses}.`;
-  if (max_vms) return `Слишком широко: предел машин на одну блокировку (${max_vms}) может превысить только администратор.`;
+  if (max_addresses) return `Слишком широко: без подтверждения один запрос может затронуть машин: ${max_vms ?? 0}, адресов: ${max_addresses}.`;
+  if (max_vms) return `Слишком широко: предел машин на один запрос (${max_vms}) может превысить только администратор.`;
   return undefined;
 }
 
@@ -69,6 +69,8 @@ export const own: Own = {
         return short(sent) === short(p.facts.protected) ? `Адрес ${short(sent)} под защитой: его нельзя заблокировать.` : `В ${sent} есть то, что нельзя блокировать: ${short(p.facts.protected)}.`;
       case 'too_many':
         return p.facts && tooMany(p.facts);
+      case 'aborted':
+        return 'Не выполнено из-за ошибки в этом же запросе.';
       case 'do_not_block':
         return p.facts?.until && `До ${p.facts.until} за неоплату не блокировать.`;
       case 'prefix_too_wide':

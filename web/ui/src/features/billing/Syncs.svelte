@@ -15,6 +15,7 @@
   import { visible } from '../../lib/text';
   import type { BillingSync, BillingSyncs } from '../../lib/types';
   import { who } from '../../lib/who';
+  import Admit from './Admit.svelte';
   import { billingTexts } from './texts';
   let { onchange }: { onchange: () => void } = $props();
   const texts = $derived(billingTexts());
@@ -26,8 +27,10 @@
     const { sync, action } = chosen!;
     if (action === 'forget')
       await send('DELETE', '/v1/billing/syncs', undefined, { key, query: { actor: sync.actor, reason: sync.reason } });
-    else if (action === 'admit') await send('POST', '/v1/billing/admissions', { actor: sync.actor }, { key });
     else await send('PUT', '/v1/billing/shared-clients', { actor: sync.actor, shared: action === 'share' }, { key });
+    changed();
+  }
+  function changed() {
     live.soon();
     onchange();
   }
@@ -76,16 +79,17 @@
 {:else if live.value}
   <section class="panel"><Empty icon="audit" title={texts.noSyncs}>{texts.noSyncsAbout}</Empty></section>
 {/if}
-{#if chosen}
+{#if chosen?.action === 'admit'}
+  <Admit actor={chosen.sync.actor} onchange={changed} onclose={() => (chosen = null)} />
+{:else if chosen}
   {@const { button, about } = texts[chosen.action]}
   <Ask
     title="{button}: {visible(who(chosen.sync.actor), 40)}"
     word={button}
-    danger={chosen.action === 'forget' || chosen.action === 'admit'}
+    danger={chosen.action === 'forget'}
     {run}
     onclose={() => (chosen = null)}
   >
-    {#if chosen.action === 'admit'}<p>{texts.wouldBlock(chosen.sync.stopped ?? 0)}</p>{/if}
     <p>{about}</p>
   </Ask>
 {/if}
