@@ -114,6 +114,9 @@ func (w *walker) object(name string) error {
 		}
 		outer := w.path
 		w.path = below(outer, fmt.Sprint(key))
+		if err := w.checkNft(token, fmt.Sprint(key), false); err != nil {
+			return err
+		}
 		if err := w.rest(token, fmt.Sprint(key)); err != nil {
 			return err
 		}
@@ -122,7 +125,7 @@ func (w *walker) object(name string) error {
 	if _, err := w.d.Token(); err != nil {
 		return fmt.Errorf("the JSON document: %w", err)
 	}
-	if name == "rule" { // a rule of nft, whose addresses belong to no set
+	if w.inNftRule() {
 		return nil
 	}
 	if w.depth == 1 || errorName.MatchString(name) {
@@ -143,7 +146,7 @@ func below(path, name string) string {
 // fields adds the address of an object to the list, if the object has one.
 func (w *walker) fields(name string, fields []field) error {
 	w.p.n++
-	if name == "set" || name == "map" { // of nft
+	if name == "set" { // of nft
 		for _, f := range fields {
 			if f.name == "name" {
 				return w.p.oneSet(f.value, "list one alone: nft -j list set FAMILY TABLE ")
@@ -210,7 +213,7 @@ func (w *walker) array(name string) error {
 		}
 		raw, isText := token.(string)
 		if !isText {
-			if err := w.rest(token, name); err != nil {
+			if err := w.element(token, name); err != nil {
 				return err
 			}
 			continue
@@ -230,7 +233,7 @@ func (w *walker) array(name string) error {
 			others = append(others, s)
 		case !ok:
 			more++
-		case !w.selected(w.path):
+		case w.inNftRule(), !w.selected(w.path):
 		case name == "range": // of nft
 			if err := w.hold(raw); err != nil {
 				return err
@@ -263,4 +266,12 @@ func (w *walker) array(name string) error {
 		}
 	}
 	return nil
+}
+
+// element reads the rest of an array's element that is not a text.
+func (w *walker) element(token json.Token, name string) error {
+	if err := w.checkNft(token, name, true); err != nil {
+		return err
+	}
+	return w.rest(token, name)
 }
