@@ -87,6 +87,7 @@ func TestABrokenTableChangesNothing(t *testing.T) {
 		strings.Repeat("A title\n", 6) + paid:   "must begin with a header",
 		"PHP Fatal error: out of time\n" + paid: "line 1 is an error message",
 		paid + "ERROR 2013: Lost connection\n":  "line 5 is an error message",
+		"service,vm,state\xa0\n3,ab,active\n":   "line 1 is not UTF-8",
 		"service,vm,state\n3,ab,active\n":       "needs a column that is called account",
 	} {
 		b := shopWithDebtor(t)

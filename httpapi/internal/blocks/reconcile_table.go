@@ -27,7 +27,7 @@ func (r *reconcileRun) readLines(raw []byte) (err error) {
 
 // readTable takes the report's services from a table. The refusal of a complete one is stored, so that status shows a broken export.
 func (r *reconcileRun) readTable(body []byte) error {
-	refusal := r.parseTable(body)
+	refusal := withEncodingHint(r.parseTable(body), body)
 	if refusal == nil {
 		return nil
 	}

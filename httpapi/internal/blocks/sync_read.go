@@ -51,6 +51,18 @@ func readSyncBody(body io.Reader) (string, *wire.Problem) {
 	}
 }
 
+// withEncodingHint adds to the refusal of a whole table that its text is not UTF-8, which may be the cause. p can be nil.
+func withEncodingHint(p *wire.Problem, body []byte) *wire.Problem {
+	if p == nil || strings.Contains(p.Detail, "UTF-8") {
+		return p
+	}
+	_, err := text.Bytes(body)
+	if wrong, found := errors.AsType[*text.EncodingError](err); found {
+		p.Detail += ". Also: " + wrong.Error()
+	}
+	return p
+}
+
 func tooManyLines() *wire.Problem {
 	return api.Refuse(wire.CodeTooLarge, "the body has more than the %d lines with text that are allowed; nothing was changed", MaxElements)
 }

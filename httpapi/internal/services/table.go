@@ -109,14 +109,14 @@ func (c *columns) service(cells []string, line int) (s ReportedService, aligned 
 	case !aligned:
 		s.invalid = fmt.Sprintf("the header has %d cells, and line %d has %d; put cells with separators in quotation marks",
 			len(c.names), line, len(cells))
+	case slices.ContainsFunc([]string{s.ID, s.Client, s.VM, cell(c.state)}, isNotUTF8):
+		s.invalid = (&text.EncodingError{Line: line}).Error()
 	case !validID.MatchString(s.ID):
 		s.invalid = fmt.Sprintf("the service in line %d must be 1 to 64 letters, digits, dots, dashes or underscores", line)
 	case s.State == "":
 		s.invalid = fmt.Sprintf("line %d has the unknown state %.40q; write active, suspended, ended or pending", line, cell(c.state))
 	case formulaError.MatchString(s.Client): // it would become the VM's owner
 		s.invalid = fmt.Sprintf("the account in line %d is the spreadsheet's error %s", line, s.Client)
-	case !utf8.ValidString(s.Client), !utf8.ValidString(s.VM):
-		s.invalid = fmt.Sprintf("the account or the VM in line %d is not in UTF-8; save the table as UTF-8", line)
 	}
 	if c.addresses >= 0 && c.addresses < len(cells) {
 		end := c.addresses + 1
@@ -128,6 +128,8 @@ func (c *columns) service(cells []string, line int) (s ReportedService, aligned 
 	s.finish()
 	return s, aligned
 }
+
+func isNotUTF8(cell string) bool { return !utf8.ValidString(cell) }
 
 // stateOf translates the states that billing systems write. It returns "" for an unknown one.
 func stateOf(cell string) string {

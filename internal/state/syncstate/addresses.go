@@ -7,6 +7,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"unicode/utf8"
 
 	"go4.org/netipx"
 
@@ -120,6 +121,8 @@ func parseAddress(word string) (netip.Prefix, error) {
 		widest = WidestIPv4
 	}
 	switch {
+	case strings.ContainsRune(word, utf8.RuneError): // storing the word has replaced the byte
+		return p, errors.New("it has a byte that is not UTF-8; send the report in UTF-8")
 	case err != nil:
 		return p, errors.New("it is not a valid address or prefix, such as 192.0.2.7 or 2001:db8:7::/64")
 	case p != p.Masked():

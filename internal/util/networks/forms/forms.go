@@ -38,7 +38,7 @@ type List interface {
 // name or number, or two columns: the second has the last address, the netmask or the prefix length. If it is empty, Read finds the column
 // by its content. It returns a ColumnError where that is ambiguous, or if a single column would cut ranges down to one address.
 func Read(r io.Reader, column string, to List) error {
-	p := parser{in: bufio.NewReaderSize(r, longestLine), column: column, to: to}
+	p := parser{in: bufio.NewReaderSize(r, longestLine), column: column, to: encodingHints{to}}
 	for {
 		line, err := p.in.ReadSlice('\n')
 		p.n++

@@ -376,3 +376,13 @@ func TestOneColumnDoesNotCutRangesDownToAnAddress(t *testing.T) {
 		}
 	}
 }
+
+func TestARefusalNamesAWrongEncoding(t *testing.T) {
+	for _, text := range []string{
+		"192.0.2.1\n192.0.2.2\xa0\n", "ip,name\n192.0.2.1,M\xfcller\n192.0.2.2\xa0,Ann\n", "192.0.2.1\n192.0.2.2\x96192.0.2.9\n",
+	} {
+		if r := read(t, text, ""); len(r.entries) != 1 || len(r.refused) != 1 || !strings.Contains(r.refused[0], "UTF-8") {
+			t.Errorf("%q: it reads %v, and refuses %q", text, r.entries, r.refused)
+		}
+	}
+}
