@@ -273,3 +273,19 @@ func TestTheAuditIsSearchedAsPeopleSpeak(t *testing.T) {
 		t.Errorf("a part of a hash finds %v", byHash.Items)
 	}
 }
+
+func TestTheExportEscapesControlCharactersAndStillVerifies(t *testing.T) {
+	s := newServer(t, newFleet(t))
+	const note = `\u009b2J \u202e \u2028 \\u009b \\\u0085 é`
+	s.do(t, request{method: "PUT", path: "/v1/accounts/a", body: `{"note":"` + note + `"}`})
+	export := answered(t, s.do(t, request{path: "/v1/audit/export"}))
+	if !bytes.Contains(export, []byte(note)) {
+		t.Errorf("the export lacks the escaped note: %q", export)
+	}
+	if _, err := audit.Check(bytes.NewReader(export)); err != nil {
+		t.Error(err)
+	}
+	if _, err := audit.Check(bytes.NewReader(bytes.Replace(export, []byte(`\u202e`), []byte(`\u202d`), 1))); err == nil {
+		t.Error("a changed character is not noticed")
+	}
+}

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/node/audit"
 	"github.com/palisade/palisade/internal/state/objects"
+	"github.com/palisade/palisade/internal/util/jsonescape"
 )
 
 // Bounds of one answer.
@@ -218,6 +219,7 @@ func (s *Resource) exportRoute() api.Route {
 		Summary: "Export the audit log as JSON lines",
 		Codes:   []wire.Code{wire.CodeAmbiguous},
 		Description: "The records as they are stored, one on each line. prev has the SHA-256 of the line before, without its newline. " +
+			"It is computed without the export's escapes for U+0080 to U+009F, U+200E, U+200F, U+2028 to U+202E and U+2066 to U+2069. " +
 			"`palisade audit verify FILE` checks it, unless a filter has left out records between the first and the last."},
 		s.beginExport, api.LongAnswer, api.Answers(api.Body{Description: "One AuditRecord on each line",
 			Types: map[string]any{api.JSONLines: wire.AuditRecord{}}}))
@@ -266,7 +268,7 @@ func (s *Resource) exportAudit(ctx context.Context, w http.ResponseWriter, in *e
 		if !match {
 			return failed == nil
 		}
-		buf = append(append(buf, line...), '\n')
+		buf = append(jsonescape.Append(buf, line), '\n')
 		return len(buf) < auditExportFlush || flush()
 	})
 	if err == nil && failed == nil && flush() {

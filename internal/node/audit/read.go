@@ -11,6 +11,7 @@ import (
 	"sort"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/util/jsonescape"
 )
 
 // Read calls yield with the records after the given number, oldest first, until yield returns false. If some of them were deleted, it
@@ -188,6 +189,7 @@ func Check(r io.Reader) (Summary, error) {
 		if err != nil && !errors.Is(err, errTorn) { // the last newline may be missing
 			return sum, err
 		}
+		line = jsonescape.Undo(line) // the chain is over the stored lines
 		if sum.Records == 0 {
 			before, err := fsm.AuditFrom(line)
 			if err != nil {

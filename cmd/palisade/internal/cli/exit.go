@@ -17,6 +17,7 @@ import (
 
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/jsonescape"
 	"github.com/palisade/palisade/internal/util/when"
 )
 
@@ -139,7 +140,7 @@ func (g *Globals) Fail(stderr io.Writer, err error) int {
 	code := ExitCode(err)
 	if g.JSON() {
 		if code != ExitUnconfirmed && code != ExitNotCutOff && code != ExitDrift { // the document on standard output already shows the problem
-			enc := json.NewEncoder(stderr)
+			enc := json.NewEncoder(jsonescape.Writer{To: stderr})
 			enc.SetEscapeHTML(false)
 			enc.SetIndent("", "  ")
 			_ = enc.Encode(problemFor(err, code))

@@ -17,6 +17,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/util/files"
+	"github.com/palisade/palisade/internal/util/jsonescape"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -158,7 +159,7 @@ func (g *Globals) token() (string, error) {
 
 // PrintJSON prints one document.
 func (g *Globals) PrintJSON(v any) error {
-	enc := json.NewEncoder(g.Stdout)
+	enc := json.NewEncoder(jsonescape.Writer{To: g.Stdout})
 	enc.SetEscapeHTML(false)
 	enc.SetIndent("", "  ")
 	return enc.Encode(v)
@@ -166,7 +167,7 @@ func (g *Globals) PrintJSON(v any) error {
 
 // PrintLine prints a document on one line, for streams.
 func PrintLine(w io.Writer, v any) error {
-	enc := json.NewEncoder(w)
+	enc := json.NewEncoder(jsonescape.Writer{To: w})
 	enc.SetEscapeHTML(false)
 	return enc.Encode(v)
 }
