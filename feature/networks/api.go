@@ -75,6 +75,14 @@ func set(ctx context.Context, f api.Fleet, in *setInput) (*output, error) {
 	if in.Body.Ours && !in.Body.Shared {
 		return nil, api.RefuseField("body.ours", true, "needs shared: a private network is not only yours")
 	}
+	widest := fsm.MinPrefixBits6
+	if p.Addr().Is4() {
+		widest = fsm.MinPrefixBits4
+	}
+	if in.Body.Ours && p.Bits() < widest {
+		return nil, api.RefuseField("body.prefix", in.Body.Prefix,
+			"is wider than /%d, so strangers' addresses would count as yours; name each of your networks", widest)
+	}
 	write := in.With(api.ForceInput{Force: in.Body.Force})
 	if _, err := f.Propose(ctx, write, fsm.Network{Prefix: p, Shared: in.Body.Shared, Ours: in.Body.Ours}.Put(), fields); err != nil {
 		return nil, err
