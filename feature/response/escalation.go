@@ -48,7 +48,7 @@ func (s *situation) limitsToExceed() (blocks []string) {
 // escalate takes the step that is due, unless a limit holds it back. renew is when the response's blocks must be extended.
 func (s *situation) escalate(renew time.Time) decision {
 	limits := s.limitsToExceed()
-	if len(limits) == 0 {
+	if len(limits) == 0 || s.escalatedBefore() {
 		return decision{take: true}
 	}
 	switch why := s.heldBack(limits); why {
@@ -61,6 +61,30 @@ func (s *situation) escalate(renew time.Time) decision {
 		a.Why = why
 		return decision{response: &a}
 	}
+}
+
+// escalatedBefore reports whether the inherited blocks have gone beyond a limit already, at least as far as the next step. A new limit
+// can give no evidence while they drop the packets first, and lifting them to get it would let the flood through.
+func (s *situation) escalatedBefore() bool {
+	step := &s.policy.Steps[s.response.Taken]
+	if !step.isBlock() {
+		return false
+	}
+	next, invalid := step.block(s.response.target(), s.response.Kind)
+	if invalid != nil {
+		return false
+	}
+	var inherited []*fsm.Block
+	for id := range s.response.Replaced {
+		if b, known := s.block(id); known && !b.State.Over() {
+			inherited = append(inherited, b)
+		}
+	}
+	return slices.ContainsFunc(inherited, func(limit *fsm.Block) bool {
+		return limit.LimitsRate() && slices.ContainsFunc(inherited, func(b *fsm.Block) bool {
+			return b.ID != limit.ID && (b.CutsOff() || b.Covers(&next.Terms))
+		})
+	})
 }
 
 // stopWaiting removes the note that a step waits.

@@ -87,3 +87,32 @@ func TestARaisedThresholdLiftsTheBlocks(t *testing.T) {
 		want(t, "the next incident is not a repeat", f.blocks("vm-1"), "limit lifted 10m, limit active 10m")
 	})
 }
+
+func TestAnEditKeepsAStepThatTheLimitHasJustified(t *testing.T) {
+	limitThen := func(bits, step string) string {
+		return floodPolicy(modeAct, `{"kind":"limit","rate":{"bits_per_second":`+bits+`}},`+step)
+	}
+	const drop, reject = `{"kind":"drop","after":"5m"}`, `{"kind":"reject","after":"5m"}`
+	const dropped, limited = "drop by policy:a, limit by policy:a", "limit by policy:a"
+	for name, c := range map[string]struct {
+		packets      uint64
+		before, edit string
+		want         string
+	}{
+		"another rate":      {900, limitThen("10000000", drop), limitThen("20000000", drop), dropped},
+		"another last step": {900, limitThen("10000000", drop), limitThen("10000000", reject), limited + ", reject by policy:a"},
+		"a longer delay":    {900, limitThen("10000000", drop), limitThen("20000000", `{"kind":"drop","after":"1h"}`), limited},
+		"an idle limit":     {0, limitThen("10000000", drop), limitThen("20000000", drop), limited},
+		"no limit before":   {0, floodPolicy(modeAct, `{"kind":"drop"}`), limitThen("20000000", drop), limited},
+	} {
+		duringFlood(t, name, func(t *testing.T, f *fleet) {
+			f.Set(func() { f.Peers["n1"].Packets = map[string]uint64{"b1": c.packets} })
+			f.policy("a", c.before)
+			time.Sleep(6 * time.Minute)
+			f.policy("a", c.edit)
+			want(t, "at once", f.inForce(), c.want)
+			time.Sleep(time.Minute)
+			want(t, "later", f.inForce(), c.want)
+		})
+	}
+}
