@@ -55,6 +55,9 @@ func (t *Tracker) NotCutOff(b *fsm.Block, replies []*Reply) (list []wire.NotCutO
 	if b.State != fsm.BlockActive {
 		return nil
 	}
+	if b.Target.AllVMs {
+		return bypassing(t.opts.Backend.View(), b)
+	}
 	// The VMs that an address or a list covers take time to find, so they are looked for only if some node has not confirmed the block.
 	receiver := b.Target.Receiver()
 	byAddress := receiver.VM == "" && receiver.Account == ""
@@ -89,6 +92,29 @@ func (t *Tracker) NotCutOff(b *fsm.Block, replies []*Reply) (list []wire.NotCutO
 		}
 	}
 	return list
+}
+
+// bypassing returns the running VMs whose devices let traffic past a block on all VMs. Its receipts are only about the NICs.
+func bypassing(v *fsm.View, b *fsm.Block) (list []wire.NotCutOff) {
+	for vm := range v.VMs("") {
+		why := vmdevice.Bypass(vm.Devices, b)
+		if why == "" || !runs(vm) || isSpared(v, vm, b) {
+			continue
+		}
+		if list = append(list, wire.NotCutOff{VM: vm.ID, Name: vm.Name, Node: vm.Node, Why: why}); len(list) == MaxNotCutOff {
+			break
+		}
+	}
+	return list
+}
+
+// isSpared reports whether a block on all VMs leaves a VM out entirely.
+func isSpared(v *fsm.View, vm *fsm.VM, b *fsm.Block) bool {
+	if b.IsFilter() {
+		return v.SparedFrom(b, vm)
+	}
+	_, protected := v.ProtectedVMs()[vm.ID]
+	return protected || slices.ContainsFunc(v.ExemptionsOf(vm), func(e *fsm.Exemption) bool { return e.OpensAllOf(b) })
 }
 
 // unseen returns why no node can enforce the block on the VM completely: its packets are not recognized, or do not pass the node's kernel.
