@@ -122,6 +122,9 @@ func (g *antiSpoofer) Report(_ context.Context, vm string) *nodeReport {
 		Report: Report{Why: b.why, Packets: h.dropped.Packets, Bytes: h.dropped.Bytes},
 		Since:  h.since, Reported: wire.Counters{Packets: h.reported.Packets, Bytes: h.reported.Bytes}, Sources: h.list(&b, time.Now()),
 	}
+	if r.Why == "" && len(b.private) > 0 {
+		r.Why = whyPrivatePass
+	}
 	if why := g.tables.Broken(); why != "" {
 		r.Why = why
 	} else if !b.reportOnly {

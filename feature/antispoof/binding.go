@@ -6,6 +6,7 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
@@ -17,6 +18,8 @@ type terms struct {
 	// Extra addresses are allowed too, but do not restrict a VM of which no other address is known. Otherwise an upgrade that reads more
 	// from the hypervisor would begin to drop packets.
 	Extra []netip.Prefix `json:"extra,omitempty"`
+	// Private addresses are allowed if only billing has started the check, because it can't report them. An address on a NIC ends that.
+	Private []netip.Prefix `json:"private,omitempty"`
 	// MACs are those that staff have allowed. Suspended has a reason for each allowed one that is left out.
 	MACs       []fsm.MAC `json:"macs,omitempty"`
 	Suspended  []string  `json:"suspended,omitempty"`
@@ -30,6 +33,7 @@ type (
 
 // decide returns a measure for each VM whose addresses are to be checked.
 func decide(s *restrict.State) (measures []measure) {
+	private := sync.OnceValue(func() []netip.Prefix { return privateSources(s.View) })
 	for _, vm := range s.VMs {
 		mode := s.View.SourceMode(vm)
 		if mode == fsm.SourceOff {
@@ -38,6 +42,9 @@ func decide(s *restrict.State) (measures []measure) {
 		// The inventory of this node may not know the addresses of a container that is about to start.
 		m := measure{VM: vm.ID, What: "anti-spoofing", Terms: termsOf(vm)}
 		m.Terms.MACs, m.Terms.Suspended = usableMACs(s.View, vm)
+		if startedOnlyByBilling(vm) {
+			m.Terms.Private = private()
+		}
 		if mode == fsm.SourceReport {
 			m.What, m.Terms.ReportOnly = "", true
 		}
@@ -90,11 +97,18 @@ type binding struct {
 	addresses bool   // false: no address of the VM is known, so only its hardware addresses are enforced
 	why       string // why not everything is enforced; "" if everything is
 
+	private []netip.Prefix // those of the prefixes that pass without being the VM's own; see terms.Private
+
 	reportOnly bool // packets that fail the checks pass
 }
 
 func (b *binding) allows(a netip.Addr) bool {
 	return slices.ContainsFunc(b.prefixes, func(p netip.Prefix) bool { return p.Contains(a) })
+}
+
+// owns reports whether an address is known to be the VM's.
+func (b *binding) owns(a netip.Addr) bool {
+	return b.addresses && b.allows(a) && !slices.ContainsFunc(b.private, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
 // keyOf returns how the rules recognize the sender. An IP address would not do, because that is what they check.
@@ -114,8 +128,11 @@ func keyOf(p *plan) restrict.Key {
 func bind(p *plan, m *measure) binding {
 	guest := p.Guests[m.VM]
 	b := binding{why: guest.Unseen, prefixes: slices.Concat(m.Terms.Prefixes, addressesOf(guest.NICs))}
-	b.addresses = slices.ContainsFunc(b.prefixes, func(p netip.Prefix) bool { return !p.Addr().IsLinkLocalUnicast() })
-	b.prefixes = append(b.prefixes, m.Terms.Extra...)
+	b.addresses = startsCheck(b.prefixes)
+	if len(m.Terms.Private) > 0 && !startsCheck(addressesOf(guest.NICs)) {
+		b.private = m.Terms.Private
+	}
+	b.prefixes = append(append(b.prefixes, m.Terms.Extra...), b.private...)
 	for _, c := range guest.Matches {
 		if c.Key == keyOf(p) {
 			b.nics = append(b.nics, c)

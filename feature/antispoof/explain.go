@@ -34,7 +34,7 @@ func (g *antiSpoofer) explain(_ context.Context, src netip.Addr) *restrict.Cavea
 			continue
 		}
 		b := g.bound[id]
-		owns := slices.Contains(owners, vm) || b.addresses && b.allows(src)
+		owns := slices.Contains(owners, vm) || b.owns(src)
 		// A VM that forges another customer's address must not change the verdict on that customer's packets.
 		plausible := owns || len(owners) == 0 || slices.ContainsFunc(owners, func(o *fsm.VM) bool { return sameCustomer(vm, o) })
 		for _, s := range g.histories[id].list(&b, time.Now()) {

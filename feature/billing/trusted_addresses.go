@@ -88,6 +88,7 @@ func (c *trustAddressesCmd) Run(ctx context.Context, t console.Terminal) error {
 		t.Note("the addresses that %s reports no longer give anti-spoofing or the suspension page\n", actor)
 	} else {
 		t.Note("the addresses that %s reports now give anti-spoofing and the suspension page\n", actor)
+		t.Note("a VM that has no other known address can still send from private ones\n")
 	}
 	return nil
 }

@@ -11,15 +11,8 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/linux/netdump"
+	"github.com/palisade/palisade/internal/state/addrscope"
 )
-
-// privateRanges returns the ranges that anybody may use in a network of his own: RFC 1918, RFC 6598 and RFC 4193.
-func privateRanges() (all []netip.Prefix) {
-	for _, text := range []string{"10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"} {
-		all = append(all, netip.MustParsePrefix(text))
-	}
-	return all
-}
 
 // addMissing stores the networks that missing returns. They are one entry of the log, so that this node's own are never taken for private.
 func addMissing(ctx context.Context, n *feature.Node) error {
@@ -57,11 +50,11 @@ func missing(view *fsm.View, own []netip.Prefix) (ops []fsm.Op) {
 		}
 	}
 	for _, p := range own {
-		if slices.ContainsFunc(privateRanges(), p.Overlaps) { // all other addresses are shared anyway
+		if slices.ContainsFunc(addrscope.PrivateRanges(), p.Overlaps) { // all other addresses are shared anyway
 			add(fsm.Network{Prefix: p, Shared: true})
 		}
 	}
-	for _, p := range privateRanges() {
+	for _, p := range addrscope.PrivateRanges() {
 		add(fsm.Network{Prefix: p})
 	}
 	return ops

@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/addrscope"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
@@ -38,10 +39,10 @@ func remove(ctx context.Context, f api.Fleet, in *removeInput) (*output, error) 
 
 // whyNodesAdd returns why the next start of an agent would add a network again, or "". See missing.
 func whyNodesAdd(view *fsm.View, p netip.Prefix) string {
-	if slices.Contains(privateRanges(), p) {
+	if slices.Contains(addrscope.PrivateRanges(), p) {
 		return "is a private range"
 	}
-	if !slices.ContainsFunc(privateRanges(), p.Overlaps) {
+	if !slices.ContainsFunc(addrscope.PrivateRanges(), p.Overlaps) {
 		return ""
 	}
 	networks := view.Networks()

@@ -69,3 +69,11 @@ func (t Table) scopeOf(a netip.Addr) Scope {
 	}
 	return Global
 }
+
+// PrivateRanges returns the ranges that anybody may use in their own network: RFC 1918, RFC 6598 and RFC 4193.
+func PrivateRanges() (all []netip.Prefix) {
+	for _, text := range []string{"10.0.0.0/8", "172.16.0.0/12", "192.168.0.0/16", "100.64.0.0/10", "fc00::/7"} {
+		all = append(all, netip.MustParsePrefix(text))
+	}
+	return all
+}

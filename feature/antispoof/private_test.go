@@ -1,0 +1,60 @@
+package antispoof
+
+import (
+	"net/netip"
+	"strings"
+	"testing"
+
+	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/enforce/restrict"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
+)
+
+func TestPrivateAddressesPassOnlyIfBillingAloneStartsTheCheck(t *testing.T) {
+	f := apitest.New(t)
+	for prefix, shared := range map[string]bool{"10.0.0.0/8": false, "fc00::/7": false, "10.90.0.0/24": true, "198.51.100.0/24": false} {
+		f.Apply(fsm.Network{Prefix: netip.MustParsePrefix(prefix), Shared: shared}.Put())
+	}
+	public, other := netip.MustParsePrefix("203.0.113.7/32"), netip.MustParsePrefix("203.0.113.9/32")
+	trusted := fsm.Assignment{Prefix: public, Source: fsm.SourceTrustedBilling, Use: fsm.UseAllowed}
+	assigned := func(source string) []fsm.Assignment {
+		return []fsm.Assignment{trusted, {Prefix: other, Source: source, Use: fsm.UseOnNIC}}
+	}
+	alone := []fsm.Assignment{trusted}
+	for name, c := range map[string]struct {
+		vm     fsm.VM
+		onNIC  []netip.Addr
+		passes bool
+	}{
+		"only billing":           {vm: fsm.VM{Assignments: alone}, passes: true},
+		"and a lease":            {vm: fsm.VM{Assignments: assigned(fsm.SourceHypervisor)}, passes: true},
+		"and a link-local range": {vm: fsm.VM{Assignments: alone, Declared: []netip.Prefix{netip.MustParsePrefix("fe80::/64")}}, passes: true},
+		"and a declaration":      {vm: fsm.VM{Assignments: alone, Declared: []netip.Prefix{public}}},
+		"and Neutron":            {vm: fsm.VM{Assignments: assigned("neutron")}},
+		"and the NIC's address":  {vm: fsm.VM{Assignments: alone}, onNIC: []netip.Addr{other.Addr()}},
+		"only a declaration":     {vm: fsm.VM{Declared: []netip.Prefix{public}}},
+	} {
+		c.vm.ID, c.vm.SourceGuard = "a", fsm.SourceOn
+		guest := restrict.Guest{
+			NICs: []fsm.NIC{{MAC: fsm.MAC{2}, Addresses: c.onNIC}}, Matches: []restrict.NICMatch{{Key: restrict.ByInterface}},
+		}
+		measures := decide(&restrict.State{View: f.View(), VMs: []*fsm.VM{&c.vm}})
+		bound := bindings(&plan{Guests: map[string]restrict.Guest{"a": guest}, Measures: measures})
+		b := bound["a"]
+		for address, want := range map[string]bool{
+			"203.0.113.7": true, "10.1.2.3": c.passes, "10.90.1.1": c.passes, "fd00::7": c.passes,
+			"203.0.113.8": false, "10.90.0.1": false, "198.51.100.1": false, "2001:db8::1": false,
+		} {
+			if b.allows(netip.MustParseAddr(address)) != want {
+				t.Errorf("%s: %s passes: %t", name, address, !want)
+			}
+		}
+		node := newAntiSpoofer(featuretest.Node(f, feature.Node{}))
+		node.bound, node.histories = bound, map[string]*history{"a": {}}
+		if why := node.Report(t.Context(), "a").Why; strings.Contains(why, "private") != c.passes {
+			t.Errorf("%s: the node says %q", name, why)
+		}
+	}
+}
