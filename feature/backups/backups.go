@@ -53,8 +53,8 @@ func (m *monitor) status() overview.BackupStatus {
 }
 
 func (m *monitor) failing(time.Time) string {
-	if r, _ := results.Get(m.node.View(), m.node.ID); r.Error != "" {
-		return "the scheduled backup failed: " + r.Error
+	if r, _ := results.Get(m.node.View(), m.node.ID); r.fault() != "" {
+		return "the scheduled backup failed: " + r.fault()
 	}
 	return ""
 }

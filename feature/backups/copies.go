@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -65,6 +66,20 @@ func (j *job) storeCopies(ctx context.Context, own series, to backup.Recipients)
 		}
 	}
 	return c
+}
+
+// lacking describes the copies that storeCopies could not write, or returns "".
+func (c *volumeCopies) lacking() string {
+	var failures []error
+	for _, path := range slices.Sorted(maps.Keys(c.stored)) {
+		if err := c.stored[path]; err != nil {
+			failures = append(failures, err)
+		}
+	}
+	if len(failures) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("it has the state, but lacks %d of %d copies of volumes: %s", len(failures), len(c.stored), explain(failures[0]))
 }
 
 func copyBudget(view *fsm.View) int64 {

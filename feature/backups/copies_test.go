@@ -202,3 +202,18 @@ func TestTheNodesOwnKeyOpensItsCopiesUntilItWipesThem(t *testing.T) {
 		t.Errorf("a retired node leaves %v", left)
 	}
 }
+
+func TestABackupThatLacksVolumesIsAProblemUntilOneHasThem(t *testing.T) {
+	v := newVoterWithVolume(t, 14)
+	v.fleet.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1"}})
+	node := featuretest.Node(v.fleet, feature.Node{Extras: feature.Extras{feature.Backups{Blobs: v, Home: v.home}}})
+	m, enough := &monitor{node: &node}, v.free
+	for _, free := range []uint64{enough, 2 * reservedBytes, enough} {
+		v.free = free
+		v.fleet.Apply(results.Put("n1", *v.nextDay(), nil))
+		problem, shown := m.failing(time.Now()), m.status().Nodes[0].Error
+		if lacks := free != enough; strings.Contains(problem, "no room") != lacks || (shown != "") != lacks {
+			t.Errorf("with %d bytes free, the problem is %q, and the voter's error %q", free, problem, shown)
+		}
+	}
+}

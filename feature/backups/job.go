@@ -78,6 +78,7 @@ func (j *job) run(ctx context.Context) (*result, error) {
 		return nil, err
 	}
 	made := &result{NodeBackup: overview.NodeBackup{Node: j.node.ID, At: at, Bytes: out.written}, Destination: p.destination()}
+	made.LacksCopies = j.copies.lacking()
 	if content.Files != nil {
 		made.Missing = text.FirstFew(content.Files.Missing, 3, "; ")
 	}

@@ -1,6 +1,8 @@
 package backups
 
 import (
+	"cmp"
+
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/overview"
 )
@@ -13,7 +15,13 @@ type result struct {
 	overview.NodeBackup
 	// Destination is the value of plan.destination with which the backup was made.
 	Destination string `json:"destination,omitempty"`
+	// LacksCopies says how many copies of volumes the backup lacks, and why; "" if it has all.
+	LacksCopies string `json:"lacks_copies,omitempty"`
 }
+
+// fault returns why the voter's last attempt failed, or why its backup can't restore all volumes; "" if neither is so. Unlike an error, the
+// latter causes no retry: repeated partial backups would displace the older ones.
+func (r *result) fault() string { return cmp.Or(r.Error, r.LacksCopies) }
 
 // results has an object with the id of each voter, and of former voters that are down.
 var results = objects.Declare(objects.Spec[result]{Name: "backup-result", Feature: "backups", Limit: 100})

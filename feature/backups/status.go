@@ -22,6 +22,7 @@ func statusOf(view *fsm.View, defaultFolder string, now time.Time) overview.Back
 		if isRetired(view, r.Node) {
 			continue
 		}
+		r.Error = r.fault()
 		s.Nodes = append(s.Nodes, r.NodeBackup)
 		failing = failing || r.Error != ""
 		s.DueAt = latest(s.DueAt, p.dueAfter(&r, now))
