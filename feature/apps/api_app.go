@@ -149,7 +149,7 @@ func (s *service) requestedApp(ctx context.Context, f api.Fleet, in *putAppInput
 	default:
 		s.keepDeclaredFolders(ctx, a, b)
 	}
-	listen := a.Listen
+	listen, hadVolume := a.Listen, a.Volume.Path != ""
 	if err := s.change(ctx, a, b); err != nil {
 		return nil, err
 	}
@@ -164,7 +164,7 @@ func (s *service) requestedApp(ctx context.Context, f api.Fleet, in *putAppInput
 			return nil, err
 		}
 	}
-	if err := checkUnset(a, b); err != nil {
+	if err := cmp.Or(s.checkRoomForCopy(a, hadVolume), checkUnset(a, b)); err != nil {
 		return nil, err
 	}
 	if err := changeFiles(a, b); err != nil {

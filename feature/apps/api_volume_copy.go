@@ -32,6 +32,16 @@ func (s *service) roomForCopies(v *state.Volume) int64 {
 	return s.catalogs.Now().RoomForCopies(v, shared.CopyBudget(maxBytes))
 }
 
+// checkRoomForCopy refuses a new volume whose daily copy would fail once the volume is full. Other volumes count with their present
+// copies, because most stay far below their size. A volume that has data is never refused: its app must be able to run.
+func (s *service) checkRoomForCopy(a *state.App, hadVolume bool) error {
+	if hadVolume || a.Reuses != "" || !a.CopiesDaily() || a.Volume.Size <= s.roomForCopies(&state.Volume{}) {
+		return nil
+	}
+	return api.RefuseField("body.volume", nil, "is too large for its daily copy: %s. Or choose a smaller size, or --no-daily-copy",
+		state.NoRoomForCopy)
+}
+
 // copyVolume starts a job that copies a volume. It replaces a job that is under way, whose data would be older than the request.
 func (s *service) copyVolume(ctx context.Context, f api.Fleet, in *appInput) (*volumeOutput, error) {
 	a, v, err := s.idleVolume(ctx, f, in.Name)

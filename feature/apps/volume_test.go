@@ -290,3 +290,24 @@ func TestTheOriginalRequestFindsAGrownVolume(t *testing.T) {
 		t.Errorf("the new app is %+v", a)
 	}
 }
+
+func TestANewVolumeNeedsRoomForItsCopy(t *testing.T) {
+	b, m, request := annsVolume(t)
+	job := call[apitypes.AppVolume](b, "POST", "/v1/apps/shop/volume/copy", nil, 200).CopyJob
+	if err := m.SaveVolume(t.Context(), job, bytes.NewReader(archiveOf(t, 3))); err != nil {
+		t.Fatal(err)
+	}
+	b.limitCopies(2 * 512 << 20)
+	b.as("ann", "PUT", "/v1/apps/shop", request, 200) // it has its volume already
+	for _, c := range []struct {
+		size   int64
+		daily  *bool
+		status int
+	}{{513 << 20, nil, 422}, {512 << 20, nil, 422}, {512 << 20, new(false), 200}} {
+		request.Volume, request.DailyCopy = &state.VolumeSpec{Path: "/data", Size: c.size}, c.daily
+		b.as("ann", "PUT", "/v1/apps/blog", request, c.status)
+	}
+	b.as("ann", "DELETE", "/v1/apps/blog", nil, 204)
+	request.Volume, request.DailyCopy = &state.VolumeSpec{Path: "/data", Size: 256 << 20}, nil
+	b.as("ann", "PUT", "/v1/apps/wiki", request, 200)
+}
