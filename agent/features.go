@@ -179,7 +179,8 @@ func (w *wiring) newFeatures(ctx context.Context, id *cluster.Identity, h *host,
 	out.checks = append(out.checks, loops.Problem())
 	extras := w.nodeExtras(out, h, t)
 	var all []*supervisor.Feature
-	builtIn := []feature.Feature{lifecycle.New(), configwatch.New(w.cfg.SharedKeys())}
+	missingKinds := func() []fsm.Kind { return h.enforcer.Local().Missing }
+	builtIn := []feature.Feature{lifecycle.New(), configwatch.New(w.cfg.SharedKeys()), publishKernelGaps(missingKinds)}
 	for i, f := range append(builtIn, w.cfg.Features...) {
 		asLeader := func(run supervisor.Runner) supervisor.Runner { return m.asLeader(afterRaise(m.store.View, run)) }
 		if i < len(builtIn) { // these change only the state, and must end exemptions on time

@@ -61,6 +61,9 @@ func (p *MistakeCheck) blockRefusal(add fsm.AddBlock) *fsm.Error {
 	if refused := p.hitsSeveral(add); refused != nil {
 		return refused
 	}
+	if refused := p.dropsEverything(add); refused != nil {
+		return refused
+	}
 	if !add.Force && add.ConfirmWithin == 0 {
 		if refused := p.shutsOut(add, "confirm_within, and confirm it in that time, or force"); refused != nil {
 			return refused

@@ -86,7 +86,8 @@ func (p *MistakeCheck) objections(add fsm.AddBlock) (reasons []string) {
 			reasons = append(reasons, refused.Detail)
 		}
 	}
-	reasons = slices.Concat(reasons, p.tooWide(fsm.AddBlock{Target: target, Terms: add.Terms}), p.lockoutObjections(add))
+	reasons = slices.Concat(reasons, p.tooWide(fsm.AddBlock{Target: target, Terms: add.Terms}), p.lockoutObjections(add),
+		p.kernelObjections(add))
 	for range p.view.Exemptions() {
 		add.Force, add.ConfirmWithin = false, time.Minute // passes the limits, but no exemption
 		if res, _ := p.view.Try(fsm.Command{Actor: p.caller.Actor, Time: p.now, Op: add}); res.Err != nil && res.Err.Code == fsm.CodeNotYet {

@@ -168,6 +168,7 @@ export const kinds: Record<string, Text> = {
   exception: ['exemption', 'исключения'],
   exceptions_for_sale: ['exemptions that billing may grant', 'исключений, доступных биллингу'],
   'fleet-config': ['shared config of the fleet', 'общей конфигурации кластера'],
+  'kernel-gaps': ['kernel limitations', 'ограничений ядра'],
   'node-config': ['shared config of a node', 'общей конфигурации узла'],
   home: ['home segment', 'домашнего сегмента'],
   home_offer: ['tunnel candidates', 'списка узлов для туннеля'],
