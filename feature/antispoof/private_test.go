@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/testutil/featuretest"
+	"github.com/palisade/palisade/internal/testutil/testnet"
 )
 
 func TestPrivateAddressesPassOnlyIfBillingAloneStartsTheCheck(t *testing.T) {
@@ -57,4 +58,36 @@ func TestPrivateAddressesPassOnlyIfBillingAloneStartsTheCheck(t *testing.T) {
 			t.Errorf("%s: the node says %q", name, why)
 		}
 	}
+}
+
+func TestPrivateSourcesArriveUntilAnAddressIsDeclared(t *testing.T) {
+	b := testnet.New(t)
+	k := antiSpooferOf(t, b.Host.NS)
+	k.add("vnet1", macOwn)
+	own := netip.MustParsePrefix("203.0.113.7/32")
+	trusted := fsm.Assignment{Prefix: own, Source: fsm.SourceTrustedBilling, Use: fsm.UseAllowed}
+	k.state.Apply(fsm.AssignAddresses{ID: "vnet1", Source: trusted.Source, Assignments: []fsm.Assignment{trusted}})
+	k.state.Apply(fsm.Network{Prefix: netip.MustParsePrefix("10.0.0.0/8")}.Put())
+	from := func(source string) []byte {
+		return frameOf(everybody, macOwn, ether4, inIP4(source, "10.7.0.5", 253, []byte("palisade")...)...)
+	}
+	check := func(want map[string]bool) {
+		t.Helper()
+		k.sync()
+		w, sent := newWireTap(t, b.Blocked, b.Innocent), map[string]uint32{}
+		for source := range want {
+			sent[source] = w.send(from(source))
+		}
+		got := w.arrived(w.send(from(own.Addr().String())))
+		for source, n := range sent {
+			if got[n] != want[source] {
+				t.Errorf("from %s: arrived %t", source, got[n])
+			}
+		}
+	}
+	check(map[string]bool{"10.1.2.3": true, "10.90.0.1": true, "203.0.113.8": false})
+	k.state.Apply(fsm.Network{Prefix: netip.MustParsePrefix("10.90.0.0/24"), Shared: true}.Put())
+	check(map[string]bool{"10.1.2.3": true, "10.90.0.1": false})
+	k.state.Apply(fsm.DeclareVM{ID: "vnet1", Addresses: []netip.Prefix{own}})
+	check(map[string]bool{"10.1.2.3": false})
 }
