@@ -7,7 +7,7 @@ import (
 	"github.com/palisade/palisade/internal/testutil/testenv"
 )
 
-// TestSlowUninstall runs real agents, in namespaces whose /etc, /var/lib and /run are not those of the machine.
+// TestSlowUninstall runs real agents, in namespaces whose /etc, /var and /run are not those of the machine.
 func TestSlowUninstall(t *testing.T) {
 	testenv.NeedRoot(t)
 	cmd := exec.CommandContext(t.Context(), "unshare", "--mount", "--net", "--pid", "--fork", "--kill-child", "--mount-proc",

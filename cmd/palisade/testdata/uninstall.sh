@@ -25,7 +25,9 @@ start() {
 ip netns add n1
 ip netns add n2
 ip -n n1 link add eth0 type veth peer name eth0 netns n2
-mount -t tmpfs none /var/lib
+mount -t tmpfs none /var
+mkdir /var/lib
+ln -s /run /var/run
 mkdir shared
 ln -s "$PWD/shared" /var/lib/palisade
 data=("" "$PWD/palisade" /var/lib/palisade)
@@ -92,8 +94,13 @@ ip -n n1 rule | grep 'lookup 77'
 on 2 block 203.0.113.10 --retry-for 1m
 on 2 node show n1 | grep retired
 
-on 2 uninstall --config n2.toml --yes > out
+on 2 backup schedule --on
+timeout 60 sh -c 'until ls /var/backups/palisade/*.age; do sleep 0.2; done'
+refused on 2 uninstall --config n2.toml --yes --force
+grep "no admin's key opens" out
+on 2 uninstall --config n2.toml --yes --backups delete > out
 grep 'LAST node' out
+[ -z "$(find /var/backups /var/lib/palisade-backup-keys -type f)" ]
 [ -z "$(ip netns exec n2 nft list tables)" ]
 [ -e shared/theirs ]
 for name in identity bypass raft.aside-1; do [ ! -e shared/$name ]; done

@@ -29,14 +29,18 @@ import (
 // UninstallCmd removes Palisade from this node.
 type UninstallCmd struct {
 	configFlag
-	Yes   bool `help:"Do it. Without this flag, nothing is changed."`
-	Force bool `help:"Also if the fleet is unreachable, or moved VMs lose their network."`
+	Yes     bool   `help:"Do it. Without this flag, nothing is changed."`
+	Force   bool   `help:"Also if the fleet is unreachable, or moved VMs lose their network."`
+	Backups string `placeholder:"keep|delete" help:"Keep or delete this node's backups with their keys, if no fleet retires it now."`
 }
 
 // Run implements the command.
 func (c *UninstallCmd) Run(ctx context.Context, g *cli.Globals) error {
 	if len(g.Server) > 0 || os.Geteuid() != 0 || g.JSON() {
 		return cli.Usagef("this acts on the node where it runs: run it there as root, without --server and --json")
+	}
+	if !slices.Contains([]string{"", backupsKeep, backupsDelete}, c.Backups) {
+		return cli.Usagef("--backups: %q is neither %s nor %s", c.Backups, backupsKeep, backupsDelete)
 	}
 	path, err := filepath.Abs(c.Config)
 	if err != nil {
@@ -57,25 +61,35 @@ func (c *UninstallCmd) Run(ctx context.Context, g *cli.Globals) error {
 	if id := runningNode(ctx, g); id != "" && (!member || cfg.Node.ID != "" && id != cfg.Node.ID) {
 		return cli.Usagef("node %s runs here, but not with %s; choose its config with --config", cli.Cell(id), c.Config)
 	}
-	steps := uninstall.Node{Config: c.Config, DataDir: cfg.DataDir, Socket: g.Socket, Service: service}.Steps(ctx)
+	node := uninstall.Node{Config: c.Config, DataDir: cfg.DataDir, Socket: g.Socket, Service: service}
 	cli.Printf(g, "All blocks, limits and anti-spoofing end on this machine.\n")
 	moved, obstacle := uninstall.MovedVMs()
 	if len(moved) > 0 {
 		obstacle = fmt.Errorf("these moved VMs lose their network unless you migrate them first: %s", strings.Join(moved, ", "))
 	}
+	home := agent.BackupHome(path, cfg.DataDir)
+	var leaving []uninstall.Step
 	if member {
-		home := agent.BackupHome(path, cfg.DataDir)
-		leaving, err := c.planLeaving(ctx, g, home)
-		if len(leaving) == 0 { // the backups may be all that is left of the fleet
-			cli.Printf(g, "This node's backups in %s stay, and so do their keys in %s. Together they reveal the fleet's secrets.\n",
-				cli.Cell(home.Folder), cli.Cell(home.KeyDir))
-		}
-		if err != nil {
+		if leaving, err = c.planLeaving(ctx, g, home); err != nil {
 			obstacle = errors.Join(obstacle, fmt.Errorf("the fleet can't be told, and more may be unblocked than is listed: %w\n%s\n%s",
 				err, quorumWarning, retireHint(cfg.Node.ID)))
 		}
-		steps = append(leaving, steps...)
 	}
+	var backups backupPlan
+	if len(leaving) == 0 {
+		if backups, err = planBackups(home, c.Backups); err != nil {
+			return err
+		}
+	} else if c.Backups == backupsKeep {
+		return cli.Usagef("--backups keep: a retired node deletes its backups; the other voters have their own")
+	}
+	node.Backups = backups.steps
+	cli.Printf(g, "%s", backups.note)
+	return c.carryOut(g, append(leaving, node.Steps(ctx)...), obstacle, backups.question)
+}
+
+// carryOut prints the steps, and does them if the flags confirm that. --force overrides the obstacle, but does not answer the question.
+func (c *UninstallCmd) carryOut(g *cli.Globals, steps []uninstall.Step, obstacle error, question string) error {
 	cli.Printf(g, "Steps:\n")
 	for _, s := range steps {
 		cli.Printf(g, "  %s\n", cli.Cell(s.Text))
@@ -83,9 +97,14 @@ func (c *UninstallCmd) Run(ctx context.Context, g *cli.Globals) error {
 	if obstacle != nil {
 		g.Note("%s\n", cli.Clean(obstacle.Error()))
 	}
+	if question != "" {
+		g.Note("%s\n", question)
+	}
 	switch {
 	case obstacle != nil && !c.Force:
 		return cli.Usagef("nothing was changed; to go on nevertheless, give --yes and --force")
+	case question != "":
+		return cli.Usagef("nothing was changed; to go on, give --yes with --backups delete or --backups keep")
 	case !c.Yes:
 		return cli.Usagef("nothing was changed; to do this, add --yes")
 	}
@@ -155,7 +174,7 @@ func (c *UninstallCmd) planLeaving(ctx context.Context, g *cli.Globals, home bac
 			return errors.New("no other node answers, so nothing was changed. Start them, or retire them with --force if they are gone")
 		}
 		return leaveFleet(ctx, g, api, s.Node, c.Force && len(s.NeededBy) > 0)
-	}}, {Text: "delete this node's backups in " + home.Folder + ", and their keys", Do: func() error {
+	}}, {Text: wipeText(home), Do: func() error {
 		return home.Wipe(caller.Fleet)
 	}}}, nil
 }

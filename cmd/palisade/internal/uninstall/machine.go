@@ -20,6 +20,8 @@ import (
 type Node struct {
 	Config, DataDir, Socket string
 	Service                 bool // the config is the one that the package's service reads
+	// Backups are the steps for the node's backups. They follow the stop of the agent, which could otherwise make a new key.
+	Backups []Step
 }
 
 // Steps returns the steps that remove the node from this machine. Each can be repeated, and the config and the program go last, so that a
@@ -37,6 +39,7 @@ func (n Node) Steps(ctx context.Context) []Step {
 	} else {
 		steps = append(steps, stopAgent(ctx, n.Socket))
 	}
+	steps = append(steps, n.Backups...)
 	steps = append(steps,
 		Step{Text: "remove Palisade's interfaces, programs and routing rules from the kernel", Do: cleanNetwork},
 		deleteTables(), // after the tunnels, which they protect
