@@ -1,6 +1,7 @@
 package recovery
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 	"time"
@@ -8,6 +9,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
 // expiryMargin exceeds the time between the call of Credentials and the use of its ops.
@@ -27,6 +29,8 @@ type CredentialChanges struct {
 type Unconfirmed struct {
 	shared.Credential
 	Why string `json:"why"`
+	// Billing is true for a token that reports for billing. While it waits, customers who pay stay blocked.
+	Billing bool `json:"reports_for_billing,omitempty"`
 }
 
 // Credentials compares the credentials of the restored state (to) with those of the old one (from), which may be nil. It never carries
@@ -74,7 +78,11 @@ func (c *credentialComparison) revoke(what string, ops ...fsm.Op) {
 
 // suspend makes a credential wait for root's confirmation.
 func (c *credentialComparison) suspend(credential shared.Credential, why string) {
-	c.out.Unconfirmed = append(c.out.Unconfirmed, Unconfirmed{Credential: credential, Why: why})
+	waiting := Unconfirmed{Credential: credential, Why: why}
+	if t, known := c.to.Token(credential.Name); known && credential.Type == "token" {
+		waiting.Billing = syncstate.ReportsForBilling(c.to, t)
+	}
+	c.out.Unconfirmed = append(c.out.Unconfirmed, waiting)
 	c.do(shared.Unconfirmed.Put(credential.ID(), credential, nil))
 	if credential.Type == "user" {
 		c.do(fsm.EndSessions{User: credential.Name})
@@ -82,23 +90,31 @@ func (c *credentialComparison) suspend(credential shared.Credential, why string)
 }
 
 const (
-	noNewerState   = "it has the role admin, and no newer state on this disk shows whether it was revoked"
+	noNewerState   = "it has the role %s, and no newer state on this disk shows whether it was revoked"
 	otherEpoch     = "the state on this disk lacks it, but belongs to another epoch"
 	neverConfirmed = "it has not been confirmed since an earlier restore"
 )
+
+// waitsForRoot reports whether a role's credentials need confirmation if nothing shows whether they were revoked. The exceptions only read,
+// or do one narrow job that must go on. They are listed so that a new role waits.
+func waitsForRoot(role fsm.Scope) bool {
+	return !slices.Contains([]fsm.Scope{
+		fsm.ScopeBilling, fsm.ScopeReporter, fsm.ScopeBlocker, fsm.ScopeAuditor, fsm.ScopeViewer, fsm.ScopeMetrics,
+	}, role)
+}
 
 func (c *credentialComparison) withoutNewerState() {
 	for s := range c.to.Sessions("") {
 		c.do(fsm.EndSessions{ID: s.ID})
 	}
 	for t := range c.to.Tokens("") {
-		if t.Scope == fsm.ScopeAdmin {
-			c.suspend(shared.TokenCredential(t), noNewerState)
+		if waitsForRoot(t.Scope) {
+			c.suspend(shared.TokenCredential(t), fmt.Sprintf(noNewerState, t.Scope))
 		}
 	}
 	for u := range c.to.Users("") {
-		if u.Scope == fsm.ScopeAdmin {
-			c.suspend(shared.UserCredential(u), noNewerState)
+		if waitsForRoot(u.Scope) {
+			c.suspend(shared.UserCredential(u), fmt.Sprintf(noNewerState, u.Scope))
 		}
 	}
 }

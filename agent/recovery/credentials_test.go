@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/objects/shared"
+	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
@@ -145,7 +146,7 @@ func TestARestoreRevivesNoCredential(t *testing.T) {
 		all := ops{ann, ci, login, token("billing", fsm.ScopeBilling, 2),
 			fsm.PutUser{Name: "bo@x", Scope: fsm.ScopeAdmin, Password: password(2)}}
 		older, _ := credentialStates(t, all[:2], nil)
-		const want = "billing=2 ci=1? ann=operator/1 bo@x=admin/2?"
+		const want = "billing=2 ci=1? ann=operator/1? bo@x=admin/2?"
 		for _, from := range []*fsm.View{nil, older.view()} {
 			again, backup := credentialStates(t, all, nil)
 			restoreCredentials(from, backup)
@@ -155,6 +156,29 @@ func TestARestoreRevivesNoCredential(t *testing.T) {
 			}
 		}
 	})
+}
+
+func TestWithoutANewerStateStaffWaitAndBillingIsNamed(t *testing.T) {
+	var all []fsm.Op
+	for i, role := range fsm.Scopes() {
+		all = append(all, fsm.CreateToken{Name: string(role), Scope: role, Hash: [32]byte{1, byte(i)}})
+	}
+	_, backup := credentialStates(t, all, nil)
+	for i, job := range []struct{ token, reason, replacedBy string }{
+		{"cron", fsm.ReasonUnpaid, ""}, {"replaced", fsm.ReasonUnpaid, "token:cron"}, {"spam", "abuse", ""},
+	} {
+		backup.doAs(fsm.CreateToken{Name: job.token, Scope: fsm.ScopeOperator, Hash: [32]byte{2, byte(i)}})
+		run := syncstate.ReadRun(backup.view(), "token:"+job.token, job.reason)
+		run.ReplacedBy = job.replacedBy
+		backup.doAs(run.Claim())
+	}
+	var got []string
+	for _, u := range Credentials(nil, backup.view(), backup.view().Time()).Unconfirmed {
+		got = append(got, fmt.Sprint(u.Name, "=", u.Billing))
+	}
+	if want := "admin=false cron=true operator=false replaced=false spam=false"; strings.Join(got, " ") != want {
+		t.Errorf("these wait, with whether they report for billing: %q, want %q", got, want)
+	}
 }
 
 func TestRevokedObjectsStayRevoked(t *testing.T) {

@@ -91,7 +91,7 @@ func forgetSync(ctx context.Context, f api.Fleet, in *forgetInput) (*struct{}, e
 // stoppedSyncs names the regular syncs that are overdue, "" if there are none. Syncs of deleted tokens count too: deleting the wrong token
 // is one way to stop a sync by accident.
 func stoppedSyncs(v *fsm.View, now time.Time) string {
-	var out []string
+	out := waitingTokens(v)
 	for _, s := range syncsOf(v) {
 		if !s.Due.IsZero() && now.After(s.Due) {
 			out = append(out, fmt.Sprintf("the regular sync of %s for %s has not run since %s", s.Actor, s.Reason,

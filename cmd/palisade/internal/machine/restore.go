@@ -205,9 +205,17 @@ func (c *RestoreCmd) restore(ctx context.Context, t console.Terminal, n *newNode
 		cli.Printf(t, "These credentials admit nobody yet. Confirm those that you still trust, and delete the others:\n")
 	}
 	for _, u := range out.Unconfirmed {
-		cli.Printf(t, "  %s\n", cli.Cell(u.ConfirmCommand()))
+		cli.Printf(t, "  %s%s\n", cli.Cell(u.ConfirmCommand()), billingNote(&u, "    # "))
 	}
 	return nil
+}
+
+// billingNote returns a separator and a warning for a token that reports for billing, and "" for other credentials.
+func billingNote(u *recovery.Unconfirmed, separator string) string {
+	if !u.Billing {
+		return ""
+	}
+	return separator + "it reports for BILLING, so customers who pay stay blocked while it waits"
 }
 
 // scratchFile returns a file without a name, which keeps the backup's files until the restore is confirmed.
@@ -278,7 +286,7 @@ func (c *RestoreCmd) printPlan(g *cli.Globals, p *agent.RestorePlan, files *file
 		cli.Printf(g, "revoked   %s\n", cli.Cell(what))
 	}
 	for _, u := range p.Credentials.Unconfirmed {
-		cli.Printf(g, "CONFIRM   %s %s: %s\n", u.Type, cli.Cell(u.Name), cli.Cell(u.Why))
+		cli.Printf(g, "CONFIRM   %s %s: %s%s\n", u.Type, cli.Cell(u.Name), cli.Cell(u.Why), billingNote(&u, "; "))
 	}
 	for _, id := range p.Retired {
 		cli.Printf(g, "retired   %s stays retired\n", cli.Cell(id))
