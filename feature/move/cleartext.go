@@ -5,12 +5,16 @@ import (
 	"errors"
 	"fmt"
 	"maps"
+	"net/netip"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/feature/move/internal/topology"
+	"github.com/palisade/palisade/feature/move/internal/wireguard"
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/util/supervise"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -56,10 +60,25 @@ func (m *mover) watchClearText(ctx context.Context) error {
 	return reconcile.Loop{Node: &m.node, Reconcile: round, Delay: checkInterval, Every: checkInterval, While: hasLinks}.Run(ctx)
 }
 
-// usesOtherWireGuard reports whether a link of this node is left to the hoster's own WireGuard.
+// usesOtherWireGuard reports whether a link of this node is left to the hoster's own WireGuard. That needs the far node as the peer:
+// any other peer, such as a VPN provider or a hub, decrypts the packets on their way.
 func (m *mover) usesOtherWireGuard(l *state.StoredLink) bool {
+	if l.Encrypted.Any() {
+		return false
+	}
 	s, _ := l.SideOf(m.node.ID)
-	return !l.Encrypted.Any() && m.kernel.InOtherWireGuard(s.Near.Address, s.Far.Address)
+	name := m.kernel.OtherWireGuard(s.Near.Address, s.Far.Address)
+	far, known := m.node.View().Node(s.Far.Node)
+	return name != "" && known && hasAddress(far, wireguard.EndpointFor(name, s.Far.Address))
+}
+
+// hasAddress reports whether an address is a node's own, or the one at which the fleet reaches it.
+func hasAddress(n *fsm.Node, a netip.Addr) bool {
+	if !a.IsValid() || a.IsLoopback() { // a program on this node would forward the packets
+		return false
+	}
+	advertised, _ := netip.ParseAddrPort(n.Address) // fails for a host name
+	return a == advertised.Addr().Unmap() || slices.Contains(n.Addresses, a)
 }
 
 // reviewLinks brings the encryption of the links to a node up to date.

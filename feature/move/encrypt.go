@@ -53,7 +53,7 @@ func (m *mover) prospectWith(ctx context.Context, node string) (prospect, error)
 // chooseEncryption decides whether a new link to this node is encrypted. It returns an error if there may be no such link.
 func (m *mover) chooseEncryption(ctx context.Context, l *state.StoredLink) error {
 	l.Encrypted = state.Encrypted{}
-	if m.kernel.InOtherWireGuard(l.Away.Address, l.Home.Address) {
+	if m.usesOtherWireGuard(l) {
 		return nil
 	}
 	p, err := m.prospectWith(ctx, l.Home.Node)

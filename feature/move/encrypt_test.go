@@ -112,6 +112,18 @@ func TestALinkReturnsToClearTextOnlyWithAReason(t *testing.T) {
 	}
 }
 
+func TestAPeerIsTheFarNodeOnlyAtItsAddresses(t *testing.T) {
+	own := []netip.Addr{netip.MustParseAddr("10.0.1.1"), netip.MustParseAddr("127.0.0.1")}
+	node := &fsm.Node{Membership: fsm.Membership{Address: "192.0.2.1:7420"}, Addresses: own}
+	named := &fsm.Node{Membership: fsm.Membership{Address: "named.example:7420"}}
+	for endpoint, want := range map[string]bool{"10.0.1.1": true, "192.0.2.1": true, "203.0.113.1": false, "127.0.0.1": false, "": false} {
+		a, _ := netip.ParseAddr(endpoint)
+		if hasAddress(node, a) != want || hasAddress(named, a) {
+			t.Errorf("the endpoint %q must be that of the first node: %v, and never that of the second", endpoint, want)
+		}
+	}
+}
+
 func TestTheKeyOfAFormerNodeStaysWhileALinkNeedsIt(t *testing.T) {
 	m, f := pair{keys: "a b gone needed"}.away(t)
 	f.Apply(new(linktest.LinkTo(7, "needed", 1)).Put())

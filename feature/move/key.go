@@ -22,6 +22,9 @@ const (
 	moduleInterval = time.Minute
 )
 
+// TryEncryption returns nil if the kernel can encrypt tunnels. It leaves an interface behind, so call it in a temporary network namespace.
+func TryEncryption() error { return wireguard.Try() }
+
 // publishKey keeps this node's public key in the replicated state, until ctx ends. A node whose kernel can't encrypt has none there.
 func (m *mover) publishKey(ctx context.Context) error {
 	select {

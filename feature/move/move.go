@@ -68,6 +68,9 @@ func (c *Config) Validate() error {
 	return c.DNS.validate()
 }
 
+// NeedsWireGuard reports whether the node makes tunnels, and may make none in clear text.
+func (c *Config) NeedsWireGuard() bool { return c.Mode != off && !c.AllowClearText }
+
 func (c *Config) migrates() bool { return c.Migrate && c.Mode != off }
 
 // New returns the feature.
@@ -94,6 +97,7 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 				Events: func(e *fsm.Event) bool { return e.Node != nil },
 			}.Run},
 			{Name: "old moves", Run: moves.Tidy},
+			{Name: "end of clear text", Run: m.runStrict},
 		},
 		Answers:  map[string]fsm.Answerer{},
 		VMDetail: api.Detail(homeapi.Detail),

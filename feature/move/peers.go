@@ -38,8 +38,8 @@ type peering struct {
 	sources map[netip.Addr]netip.Addr // this node's address, by that of the peer
 }
 
-// planPeers returns a peer for each far end that has a key. Links in clear text count, too, because encryption must be proved for them. If
-// links disagree about a node or an address, the newest one counts.
+// planPeers returns a peer for each far end that has a key. Links in clear text count, too, because encryption must be proved for them. So
+// do those in the hoster's WireGuard, which the far end may not trust. If links disagree about a node or an address, the newest one counts.
 func (m *mover) planPeers(view *fsm.View, all []state.StoredLink) peering {
 	p := peering{ports: []uint16{m.cfg.Port}, sources: map[netip.Addr]netip.Addr{}}
 	planned := map[string]bool{}
@@ -50,9 +50,6 @@ func (m *mover) planPeers(view *fsm.View, all []state.StoredLink) peering {
 		}
 		p.ports = append(p.ports, l.Port)
 		if planned[s.Far.Node] || p.sources[s.Far.Address].IsValid() {
-			continue
-		}
-		if !l.Encrypted.Any() && m.kernel.InOtherWireGuard(s.Near.Address, s.Far.Address) {
 			continue
 		}
 		pathMTU, err := m.kernel.PathMTU(s.Far.Address)

@@ -264,7 +264,8 @@ var both = state.Encrypted{Home: true, Away: true}
 //test:norace it runs under emulation
 func TestSlowWireGuardOfDebiansKernel(t *testing.T) {
 	debian := nstest.Debian{Modules: []string{"veth", "nf_tables"}, Programs: []string{"ping", "wg", "nstat", "bridge"}}
-	t.Log(debian.Run(t, "^(TestATrialNamesTheMissingRule|TestTheRouterReadsNothing|TestWireGuardSharesThePort)$"))
+	t.Log(debian.Run(t, "^(TestATrialNamesTheMissingRule|TestOnlyAWireGuardToTheFarNodeIsTrusted|"+
+		"TestTheRouterReadsNothing|TestWireGuardSharesThePort)$"))
 }
 
 func needWireGuard(t *testing.T) {
@@ -350,6 +351,26 @@ func TestTheRouterReadsNothing(t *testing.T) {
 			t.Errorf("the router read %d of 20 packets after the return to clear text", n)
 		}
 	})
+}
+
+func TestOnlyAWireGuardToTheFarNodeIsTrusted(t *testing.T) {
+	needWireGuard(t)
+	ns := nstest.New(t)
+	ns.IP("link add wg0 up type wireguard")
+	ns.IP("addr add 10.0.2.1/16 dev wg0")
+	m, f := pair{keys: "a b"}.away(t)
+	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "a", Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.1")}}})
+	for i, c := range []struct { // each adds a peer
+		endpoint, allowed string
+		trusted           bool
+	}{{"203.0.113.1:51820", "0.0.0.0/0", false}, {"192.0.2.1:51820", "10.0.1.0/24", true}, {"203.0.113.2:51820", "10.0.1.1/32", false}} {
+		key := strconv.Itoa(i+1) + strings.Repeat("A", 42) + "="
+		(&sites{t: t}).run(ns, "wg", "set", "wg0", "peer", key, "endpoint", c.endpoint, "allowed-ips", c.allowed)
+		l := linktest.LinkTo(7, "b", 1)
+		if err := ns.Do(func() error { return m.chooseEncryption(t.Context(), &l) }); err != nil || l.Encrypted.Both() == c.trusted {
+			t.Errorf("%+v: the link is encrypted: %+v, %v", c, l.Encrypted, err)
+		}
+	}
 }
 
 // TestReleaseCostOfEncryption logs how many instructions a TCP transfer takes on all hosts together. The VM's clock counts them.

@@ -6,12 +6,15 @@ import (
 	"fmt"
 	"log/slog"
 	"runtime"
+	"slices"
 	"strings"
 
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce/nft"
 	"github.com/palisade/palisade/enforce/table"
+	"github.com/palisade/palisade/feature/move"
 	"github.com/palisade/palisade/feature/sense/count"
 	"github.com/palisade/palisade/internal/linux/namespace"
 )
@@ -32,7 +35,19 @@ func (c *checker) kernelFeatures(ctx context.Context) {
 		return
 	}
 	defer func() { _ = ns.Close() }()
-	c.runProbes(kernelProbes(ctx, nft.Options{NetNS: int(ns.Fd()), Logger: slog.New(slog.DiscardHandler)}))
+	probes := kernelProbes(ctx, nft.Options{NetNS: int(ns.Fd()), Logger: slog.New(slog.DiscardHandler)})
+	if c.needsWireGuard() {
+		probes = append(probes, kernelProbe{"WireGuard", func() error { return namespace.Do(int(ns.Fd()), move.TryEncryption) }, Warning,
+			"this node can't encrypt tunnels, which VMs need to move between it and another subnet"})
+	}
+	c.runProbes(probes)
+}
+
+func (c *checker) needsWireGuard() bool {
+	return slices.ContainsFunc(c.Config.Features, func(f feature.Feature) bool {
+		section, isMove := f.Config.(*move.Config)
+		return isMove && section.NeedsWireGuard() && !slices.Contains(c.Config.Node.DisabledFeatures, f.Name)
+	})
 }
 
 func kernelProbes(ctx context.Context, o nft.Options) []kernelProbe {

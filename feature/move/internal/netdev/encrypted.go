@@ -80,14 +80,17 @@ func sendThroughWireGuard(link netlink.Link, d *Device) error {
 	return nil
 }
 
-// InOtherWireGuard reports whether packets between two addresses leave this node through a WireGuard interface of the hoster.
-func (k Kernel) InOtherWireGuard(from, to netip.Addr) bool {
+// OtherWireGuard returns the hoster's WireGuard interface through which packets between two addresses leave this node, "" if there is none.
+func (k Kernel) OtherWireGuard(from, to netip.Addr) string {
 	routes, err := k.RouteGetWithOptions(to.AsSlice(), &netlink.RouteGetOptions{SrcAddr: from.AsSlice()})
 	if err != nil || len(routes) == 0 {
-		return false
+		return ""
 	}
 	out, err := k.LinkByIndex(routes[0].LinkIndex)
-	return err == nil && out.Type() == "wireguard"
+	if err != nil || out.Type() != "wireguard" {
+		return ""
+	}
+	return out.Attrs().Name
 }
 
 // BehindRouter reports whether the route to an address has a gateway.

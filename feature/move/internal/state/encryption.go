@@ -65,7 +65,7 @@ type Key struct {
 	Proved bool `json:"proved,omitempty"`
 }
 
-// IsStrict reports whether the fleet has refused clear text from its first day. An upgraded fleet has not.
+// IsStrict reports whether the fleet refuses clear text. One that was formed without encryption does so only after its upgrade.
 func IsStrict(view *fsm.View) bool {
 	rule, _ := shared.TunnelRules.Get(view, shared.TunnelRuleID)
 	return rule.Strict

@@ -76,6 +76,12 @@ func find() (netlink.Link, error) {
 	return link, nil
 }
 
+// Try makes the interface and leaves it without a key. Call it in a temporary network namespace.
+func Try() error {
+	_, err := create()
+	return err
+}
+
 func create() (netlink.Link, error) {
 	attrs := netlink.NewLinkAttrs()
 	attrs.Name, attrs.Index = state.WireGuardName, state.WireGuardIndex

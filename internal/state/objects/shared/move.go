@@ -52,5 +52,6 @@ type TunnelRule struct {
 // TunnelRuleID is the id of the only object in TunnelRules.
 const TunnelRuleID = "encryption"
 
-// TunnelRules gets its object when a fleet is formed. A fleet from a release without encryption has none. feature/move reads it.
+// TunnelRules gets its object when a fleet is formed. feature/move reads it, and adds it to a fleet from a release without
+// encryption once no tunnel is in clear text.
 var TunnelRules = objects.Declare(objects.Spec[TunnelRule]{Name: "tunnel_rule", Limit: 1})
