@@ -53,6 +53,8 @@ type outcome struct {
 	ended    []fsm.MAC // NICs whose home ends
 	offers   []state.Offer
 	recorded bool // the outcome is in the replicated state
+	// heard has the bridges whose uplinks have received each NIC's frames, if the guest's old node does not answer.
+	heard map[fsm.MAC][]string
 }
 
 var (
@@ -67,8 +69,9 @@ var (
 // arrive returns nil once a guest can reach its home segments from this node, or it is decided that it gets no link to them.
 func (m *mover) arrive(ctx context.Context, g feature.Guest) error {
 	defer m.alone(g.ID)()
-	homes, unknown := m.homes(ctx, g)
-	o := outcome{at: time.Now()}
+	var o outcome
+	homes, unknown := m.homes(ctx, g, &o)
+	o.at = time.Now()
 	for i := range homes {
 		o.nics = append(o.nics, homes[i].MACs...)
 		err := m.join(ctx, &homes[i], g, &o)

@@ -13,8 +13,8 @@ import (
 )
 
 // homes returns a link for each home segment of a guest: the stored one, or a new one without an away node. If the guest's old node
-// can't name the others, homes returns the stored ones with the error.
-func (m *mover) homes(ctx context.Context, g feature.Guest) ([]state.StoredLink, error) {
+// can't name the others, homes returns the stored ones with the error. It notes in o what it decides without that node.
+func (m *mover) homes(ctx context.Context, g feature.Guest, o *outcome) ([]state.StoredLink, error) {
 	view := m.node.View()
 	existing, err := m.lookAtVLANs()
 	if err != nil {
@@ -55,22 +55,35 @@ func (m *mover) homes(ctx context.Context, g feature.Guest) ([]state.StoredLink,
 	}
 	q := protocol.HomeQuestion{VM: g.ID, NICs: open, Routed: routed}
 	requested, unsure := m.requestedHomes(ctx, g, takeManaged(&q, view, g))
-	others, err := m.newHomes(ctx, g, q)
+	others, err := m.newHomes(ctx, g, q, o)
 	return slices.Concat(homes, requested, others), cmp.Or(err, unsure)
 }
 
 // newHomes asks a guest's old node for the segments of some interfaces, and returns a link without an away node for each.
-func (m *mover) newHomes(ctx context.Context, g feature.Guest, q protocol.HomeQuestion) (homes []state.StoredLink, err error) {
+func (m *mover) newHomes(ctx context.Context, g feature.Guest, q protocol.HomeQuestion, o *outcome) ([]state.StoredLink, error) {
 	if len(q.NICs)+len(q.Routed) == 0 {
 		return nil, nil
 	}
-	view := m.node.View()
-	answer, err := ask(ctx, m, g.From, protocol.AskHome, q)
-	switch {
-	case err != nil && m.isNear(view, g.From):
-		return nil, errors.Join(errSilentNeighbour, err)
-	case err != nil:
+	if m.isNear(m.node.View(), g.From) {
+		answer, err := ask(ctx, m, g.From, protocol.AskHome, q)
+		if err != nil {
+			return nil, errors.Join(errSilentNeighbour, err)
+		}
+		return homesIn(m.node.View(), g, answer)
+	}
+	answer, err := m.askOldNode(ctx, g, q, o)
+	if errors.Is(err, errEvacuated) {
+		return nil, nil
+	}
+	if err != nil {
 		return nil, err
+	}
+	return homesIn(m.node.View(), g, answer)
+}
+
+// homesIn returns a link without an away node for each segment in the answer of a guest's old node.
+func homesIn(view *fsm.View, g feature.Guest, answer *protocol.HomeAnswer) (homes []state.StoredLink, _ error) {
+	switch {
 	case answer.Off:
 		return nil, nil
 	case answer.Why != "":

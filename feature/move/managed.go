@@ -41,7 +41,16 @@ func (m *mover) requestedHomes(ctx context.Context, g feature.Guest, q protocol.
 		ctx, cancel = context.WithTimeout(ctx, time.Until(deadline)/4)
 		defer cancel()
 	}
-	homes, err := m.newHomes(ctx, g, q)
+	if len(q.NICs)+len(q.Routed) == 0 {
+		return nil, nil
+	}
+	var homes []state.StoredLink
+	answer, err := ask(ctx, m, g.From, protocol.AskHome, q)
+	if err == nil {
+		homes, err = homesIn(m.node.View(), g, answer)
+	} else if m.isNear(m.node.View(), g.From) {
+		err = errors.Join(errSilentNeighbour, err)
+	}
 	// Without an answer, this node's own config is the best guide to whether anybody wants a link.
 	if err != nil && slices.ContainsFunc(m.cfg.Bridges, func(pattern string) bool { return !strings.HasPrefix(pattern, "!") }) {
 		return nil, errors.Join(errUnsure, err)

@@ -273,7 +273,7 @@ func TestASecondAddressStaysInItsNetwork(t *testing.T) {
 	f.Apply(state.LinkKind.Put(l.ID(), l.Link, nil))
 	for node, want := range map[string]bool{"n2": true, "n3": false} {
 		m := &mover{node: featuretest.Node(f, feature.Node{ID: node, Links: links.New(slog.New(slog.DiscardHandler))})}
-		homes, err := m.homes(t.Context(), feature.Guest{ID: "vm-1", NICs: []fsm.NIC{{MAC: apitest.MAC("vm-1")}}})
+		homes, err := m.homes(t.Context(), feature.Guest{ID: "vm-1", NICs: []fsm.NIC{{MAC: apitest.MAC("vm-1")}}}, &outcome{})
 		if err != nil || len(homes) != 1 || homes[0].Second != nil != want {
 			t.Errorf("on %s the VM gets the links %+v, %v", node, homes, err)
 		}

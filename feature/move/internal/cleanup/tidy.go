@@ -104,6 +104,9 @@ func Note(id string, all []state.StoredLink, view *fsm.View, now time.Time) []fs
 	ends := slices.ContainsFunc(note.Ended, func(e state.Ending) bool {
 		return slices.ContainsFunc(all, func(l state.StoredLink) bool { return l.Number == e.Link })
 	})
+	if now.Before(note.Evacuation.Until) {
+		return nil
+	}
 	if now.Sub(o.ChangedAt) < state.Recent || known && (len(note.Kept) > 0 || ends) {
 		return nil
 	}

@@ -2,6 +2,7 @@ package ether
 
 import (
 	"encoding/binary"
+	"net"
 	"net/netip"
 	"slices"
 
@@ -41,6 +42,11 @@ func (p ARP) Frame() []byte {
 		[]byte(arpHead), binary.BigEndian.AppendUint16(nil, p.Operation),
 		p.Sender.MAC[:], p.Sender.Address.AsSlice(), p.Target.MAC[:], p.Target.Address.AsSlice())
 	return append(f, make([]byte, MinFrameSize-len(f))...)
+}
+
+// Probe returns the frame of a request without a sender's IP address (RFC 5227), from which no host learns anything.
+func Probe(from net.HardwareAddr, target Neighbour) []byte {
+	return ARP{Operation: ARPRequest, Sender: Neighbour{Address: netip.IPv4Unspecified(), MAC: fsm.MAC(from)}, Target: target}.Frame()
 }
 
 // ParseARP returns the ARP packet in a frame. ok is false if it is not one for IPv4 over Ethernet.

@@ -36,7 +36,7 @@ func (c *Command) Run(ctx context.Context, t console.Terminal) error {
 		fmt.Fprintf(&text, "%s has a tunnel to %s of %s\n", c.VM, l.Bridge, l.Home)
 	}
 	for _, k := range got.Kept {
-		fmt.Fprintf(&text, "%s gets a tunnel to %s of %s when it runs\n", c.VM, k.Bridge, k.Home)
+		fmt.Fprintf(&text, "%s gets a tunnel to %s of %s when it runs outside that segment\n", c.VM, k.Bridge, k.Home)
 	}
 	switch {
 	case text.Len() > 0:

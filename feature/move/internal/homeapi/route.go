@@ -51,7 +51,8 @@ func Route(n feature.Node) api.Route {
 	})
 }
 
-// putHome changes the home of a VM's NICs. For a running VM it returns when the NICs are connected as asked.
+// putHome changes the home of a VM's NICs. For a running VM it returns when the NICs are connected as asked, unless the VM's node
+// is being evacuated.
 func putHome(ctx context.Context, f api.Fleet, in *homeInput, vm *fsm.VM, now time.Time) error {
 	view, body := f.View(), &in.Body
 	switch {
@@ -66,15 +67,18 @@ func putHome(ctx context.Context, f api.Fleet, in *homeInput, vm *fsm.VM, now ti
 	if err != nil {
 		return err
 	}
-	if vm.State == fsm.VMRunning {
-		if _, err := askNode(ctx, f, protocol.AskPorts, vm.ID, vm.Node); err != nil {
-			return err
-		}
+	evacuated, err := isEvacuated(ctx, f, vm)
+	if err != nil {
+		return err
 	}
 	before, old := state.NoteOf(view, vm.ID)
 	note, _ := state.NoteOf(view, vm.ID)
 	var ops []fsm.Op
+	if body.Here && evacuated {
+		note.Evacuation = state.Evacuation{From: vm.Node, Until: now.Add(state.EvacuationTime)}
+	}
 	if body.Here {
+		note.Settled = state.StayOf(vm) // also if no NIC has a known home, because the VM's old node could not be asked
 		ops, err = state.ReplaceOffers(view, vm, nics, nil), endHomes(ctx, f, vm, &note, nics, body.Bridge)
 	} else {
 		err = wantHomes(ctx, f, vm, &note, nics, body, now)
@@ -90,7 +94,7 @@ func putHome(ctx context.Context, f api.Fleet, in *homeInput, vm *fsm.VM, now ti
 	if slices.ContainsFunc(res.Items, func(r fsm.Result) bool { return r.Err != nil }) {
 		return api.Refuse(wire.CodeRevision, "the home of VM %s has just been changed; try again", vm.ID)
 	}
-	if vm.State != fsm.VMRunning {
+	if vm.State != fsm.VMRunning || evacuated {
 		return nil
 	}
 	why := awaitNICs(ctx, f, vm, nics, res.Index)
@@ -104,6 +108,24 @@ func putHome(ctx context.Context, f api.Fleet, in *homeInput, vm *fsm.VM, now ti
 		return api.Refuse(wire.CodeConflict, "%s; %s keeps trying", why, vm.Node)
 	}
 	return api.Refuse(wire.CodeConflict, "%s; nothing was changed", why)
+}
+
+// isEvacuated reports whether a VM runs on a drained node that does not answer. A change of its home then takes effect on its next node.
+// It returns an error if the node of a running VM can't make the change for another reason.
+func isEvacuated(ctx context.Context, f api.Fleet, vm *fsm.VM) (bool, error) {
+	if vm.State != fsm.VMRunning {
+		return false, nil
+	}
+	answer, err := api.AskOne(ctx, f, protocol.AskPorts, vm.ID, vm.Node)
+	switch {
+	case err != nil && state.Leaves(f.View(), vm.Node):
+		return true, nil
+	case err != nil:
+		return false, api.Refuse(wire.CodeConflict, "%s %s; to evacuate that node, drain it first", vm.Node, err)
+	case answer == nil:
+		return false, api.Refuse(wire.CodeConflict, "%s %s", vm.Node, protocol.ErrUnknownQuestion)
+	}
+	return false, nil
 }
 
 // askNode is api.AskOne, with a problem for the caller if there is no answer.

@@ -18,6 +18,22 @@ type HomeNote struct {
 	// Settled is the last stay of the VM for which it was decided which NICs get links. During that stay, deleted links to other nodes do
 	// not become kept homes.
 	Settled Stay `json:"settled,omitzero"`
+	// Evacuation is an admin's consent that the VM leaves a node whose agent does not answer, although its NICs may lose their network.
+	Evacuation Evacuation `json:"evacuation,omitzero"`
+}
+
+// EvacuationTime is how long an Evacuation is valid.
+const EvacuationTime = time.Hour
+
+// Evacuation lets a VM leave a node without new links. It is not bound to a Stay, because each attempt to migrate begins a new one.
+type Evacuation struct {
+	From  string    `json:"from"`
+	Until time.Time `json:"until"`
+}
+
+// Covers reports whether the VM may leave a node without new links now.
+func (e Evacuation) Covers(from string, now time.Time) bool {
+	return e.From == from && now.Before(e.Until)
 }
 
 // Ending ends a link for one NIC.

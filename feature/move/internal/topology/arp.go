@@ -41,8 +41,7 @@ func (i Interfaces) WhoAnswers(place string, uplinks []links.Link, hosts []ether
 		var probes []ether.FrameFrom
 		for address, mac := range silent {
 			probes = append(probes, func(from net.HardwareAddr) []byte {
-				return ether.ARP{Operation: ether.ARPRequest, Sender: ether.Neighbour{Address: netip.IPv4Unspecified(), MAC: fsm.MAC(from)},
-					Target: ether.Neighbour{Address: address, MAC: mac}}.Frame()
+				return ether.Probe(from, ether.Neighbour{Address: address, MAC: mac})
 			})
 			silent[address] = fsm.MAC{} // the second round is a broadcast
 		}
