@@ -164,7 +164,7 @@ func (s *site) retire() {
 	node := s.nodes[2]
 	s.nodes = s.nodesBut(node)
 	s.nodes[0].await(s.guide("guides/nodes.md#Retire a node", 0, "node-3", node.name))
-	node.run("palisade uninstall --yes --force")
+	node.run("palisade uninstall --yes --force --backups delete")
 	node.powerOff()
 	s.nodes[0].await("has_voters 1")
 }
