@@ -77,26 +77,27 @@ func unseen(n fsm.NIC) string {
 
 // SharedTaps returns the host interfaces that several of the given VMs have.
 func SharedTaps(guests iter.Seq2[string, []fsm.NIC]) map[string]bool {
-	owner, shared := map[string]string{}, map[string]bool{}
+	_, shared := tapsOf(guests, 0)
+	return shared
+}
+
+// tapsOf returns the results of tapOwners and SharedTaps. count is about the number of guests.
+func tapsOf(guests iter.Seq2[string, []fsm.NIC], count int) (owners map[string]string, shared map[string]bool) {
+	owners, shared = make(map[string]string, count), map[string]bool{}
 	for id, nics := range guests {
 		for _, n := range nics {
-			if other, taken := owner[n.Tap]; taken && other != id {
+			if other, taken := owners[n.Tap]; taken && other != id {
 				shared[n.Tap] = true
 			}
-			owner[n.Tap] = id
+			owners[n.Tap] = id
 		}
 	}
-	return shared
+	return owners, shared
 }
 
 // tapOwners returns the ids of the given VMs by the names of their host interfaces.
 func tapOwners(guests iter.Seq2[string, []fsm.NIC]) map[string]string {
-	owners := map[string]string{}
-	for id, nics := range guests {
-		for _, n := range nics {
-			owners[n.Tap] = id
-		}
-	}
+	owners, _ := tapsOf(guests, 0)
 	return owners
 }
 
@@ -109,7 +110,8 @@ type host struct {
 }
 
 func hostOf(s *State, interfaces []Link) *host {
-	h := &host{State: s, shared: SharedTaps(s.Local.NICs.All()), owners: tapOwners(s.Local.NICs.All()), links: map[string]links.Link{}}
+	h := &host{State: s, links: make(map[string]links.Link, len(interfaces))}
+	h.owners, h.shared = tapsOf(s.Local.NICs.All(), s.Local.NICs.Len())
 	for _, l := range interfaces {
 		h.links[l.Name] = l.Link
 	}
@@ -118,8 +120,11 @@ func hostOf(s *State, interfaces []Link) *host {
 
 // guestsOf returns VMs of this node by their ids.
 func guestsOf(s *State, vms []*fsm.VM, interfaces []Link) map[string]Guest {
-	h := hostOf(s, interfaces)
 	guests := make(map[string]Guest, len(vms))
+	if len(vms) == 0 {
+		return guests
+	}
+	h := hostOf(s, interfaces)
 	for _, vm := range vms {
 		guests[vm.ID] = h.guest(vm)
 	}

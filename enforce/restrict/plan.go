@@ -11,10 +11,10 @@ func (r *Enforcer[T]) plan(c *Change) (*outcome[T], error) {
 	next := &outcome[T]{plan: Plan[T]{Now: r.o.Now(), Loading: r.loading}}
 	p, changed := &next.plan, r.record
 	s := &State{View: c.View, Local: &c.Local, withAddresses: r.def.BeforeNAT, ofAnyVM: r.def.Precedes || r.def.ByReference}
-	touched := r.roster.update(c.View, s.Local, r.extraVMs(s))
+	touched, all := r.roster.update(c.View, s.Local, r.extraVMs(s))
 	r.roster.touched.All = !r.current(c) // the saved measures say nothing about the touched VMs
 	if r.current(c) {
-		p.View, s.VMs = c.View, vmsOf(c.View, r.toDecide(touched))
+		p.View, s.VMs = c.View, vmsOf(c.View, r.toDecide(touched, all))
 		changed.Measures, next.kept = r.merge(r.decide(s), c, p.Now)
 		if r.def.ByReference {
 			next.kept = append(next.kept, r.updateMembers(&changed, c)...)
@@ -36,7 +36,7 @@ func (r *Enforcer[T]) plan(c *Change) (*outcome[T], error) {
 		sameGuests = r.roster.updateGuests(s, touched, p.Links)
 		p.Guests, p.ids = r.roster.guests, r.roster.ids
 	} else {
-		r.roster.guests = nil
+		r.roster.guests, r.roster.taps = nil, nil
 	}
 	if p.View == nil { // an outdated state may give an address to the wrong VM
 		p.Guests, p.ids, sameGuests = maps.Clone(p.Guests), nil, false

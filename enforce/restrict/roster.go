@@ -14,34 +14,57 @@ import (
 // Published plans share its slices and its map, so these are replaced, and never changed.
 type roster struct {
 	touched follow.Touched
-	ids     []string         // sorted
-	extra   []string         // those of ids that count although they may be on other nodes
-	guests  map[string]Guest // by ids; nil if the last round needed none
-	links   []Link           // from which the guests follow, by index
+	// replugged says that the hypervisor has reported other NICs or devices for touched VMs. taps has their interfaces, old and new.
+	replugged bool
+	taps      map[string]bool
+
+	ids    []string         // sorted
+	extra  []string         // those of ids that count although they may be on other nodes
+	guests map[string]Guest // by ids; nil if the last round needed none
+	links  []Link           // from which the guests follow, by index
 }
 
 // noteTouched must be called with every change, before that replaces r.last.
 func (r *Enforcer[T]) noteTouched(c *Change) {
 	touched := &r.roster.touched
-	touched.All = touched.All || c.Reset || r.localChanged(c) || r.expired()
+	touched.All = touched.All || c.Reset || r.standingChanged(c) || r.expired()
 	touched.Note(r.last.View, c.View, c.Events)
 	touched.All = touched.All || slices.ContainsFunc(c.Events, func(e *fsm.Event) bool { return e.Object != nil && r.reads(c, e.Object) })
+	for id := range r.replugged(c) {
+		touched.Add(id)
+		r.roster.replugged = true
+		for _, n := range slices.Concat(r.last.Local.NICs.Get(id), c.Local.NICs.Get(id)) {
+			r.roster.noteTap(n.Tap)
+		}
+	}
 }
 
-// update brings the ids up to date. It returns the touched ones, or all, in which case it has dropped the guests.
-func (l *roster) update(view *fsm.View, local *enforce.Local, extra []string) (touched []string) {
+// noteTap notes that an interface has changed, or has another owner.
+func (l *roster) noteTap(name string) {
+	if l.taps == nil {
+		l.taps = map[string]bool{}
+	}
+	l.taps[name] = name != ""
+}
+
+// update brings the ids up to date. It returns the touched ones, and whether Definition.Decide must get all VMs even so.
+func (l *roster) update(view *fsm.View, local *enforce.Local, extra []string) (touched []string, all bool) {
 	l.touched.AddByNICs(local.NICs.All())
-	all := l.touched.All || !slices.Equal(extra, l.extra)
+	relist := l.touched.All || !slices.Equal(extra, l.extra)
 	for _, id := range l.touched.IDs() {
-		listed := l.has(id)
-		all = all || listed != belongs(view, local, extra, id)
-		if listed {
+		stays := belongs(view, local, extra, id)
+		relist = relist || stays != l.has(id)
+		if stays {
 			touched = append(touched, id)
 		}
 	}
-	if !all {
-		l.touched = follow.Touched{}
-		return touched
+	if l.touched.All || !slices.Equal(extra, l.extra) {
+		l.guests = nil
+	}
+	all = relist || l.replugged
+	l.touched, l.replugged = follow.Touched{}, false
+	if !relist {
+		return touched, all
 	}
 	ids := slices.Clone(extra)
 	for id := range local.NICs.All() {
@@ -55,8 +78,8 @@ func (l *roster) update(view *fsm.View, local *enforce.Local, extra []string) (t
 			ids = append(ids, vm.ID)
 		}
 	}
-	*l = roster{ids: sortedOnce(ids), extra: extra}
-	return l.ids
+	l.ids, l.extra = sortedOnce(ids), extra
+	return touched, all
 }
 
 // belongs reports whether update would list a VM.
@@ -76,26 +99,63 @@ func (l *roster) has(id string) bool {
 
 // updateGuests brings the guests up to date, and reports whether they and the links are those of the last round.
 func (l *roster) updateGuests(s *State, touched []string, links []Link) (same bool) {
+	defer func() { l.taps = nil }()
 	links = slices.SortedFunc(slices.Values(links), func(a, b Link) int { return a.Index - b.Index })
-	if l.guests == nil || !slices.Equal(links, l.links) {
+	if l.guests == nil {
 		l.guests, l.links = guestsOf(s, vmsOf(s.View, l.ids), links), links
 		return false
 	}
+	sameLinks := l.followLinks(links)
+	var left []string
+	for id, g := range l.guests {
+		if !l.has(id) {
+			left = append(left, id)
+		} else if slices.ContainsFunc(g.NICs, func(n fsm.NIC) bool { return l.taps[n.Tap] || l.taps[Venet] && onVenet(n) }) {
+			touched = append(touched, id)
+		}
+	}
 	changed := guestsOf(s, vmsOf(s.View, touched), links)
-	maps.DeleteFunc(changed, func(id string, g Guest) bool { return reflect.DeepEqual(g, l.guests[id]) })
-	if len(changed) == 0 {
-		return true
+	maps.DeleteFunc(changed, func(id string, g Guest) bool {
+		old, known := l.guests[id]
+		return known && reflect.DeepEqual(g, old)
+	})
+	if len(changed) == 0 && len(left) == 0 {
+		return sameLinks
 	}
 	l.guests = maps.Clone(l.guests)
 	maps.Copy(l.guests, changed)
+	for _, id := range left {
+		delete(l.guests, id)
+	}
 	return false
+}
+
+// followLinks notes the interfaces that differ from the last round's, and reports whether none does. Both lists are sorted by index.
+func (l *roster) followLinks(now []Link) (same bool) {
+	before := l.links
+	l.links, same = now, true
+	for len(before) > 0 || len(now) > 0 {
+		switch {
+		case len(before) > 0 && len(now) > 0 && before[0] == now[0]:
+			before, now = before[1:], now[1:]
+			continue
+		case len(now) == 0 || len(before) > 0 && before[0].Index <= now[0].Index:
+			l.noteTap(before[0].Name)
+			before = before[1:]
+		default:
+			l.noteTap(now[0].Name)
+			now = now[1:]
+		}
+		same = false
+	}
+	return same
 }
 
 // toDecide returns the VMs for Definition.Decide: the touched ones, and those that the last measures name. Any other VM has added nothing
 // to these measures, and would add nothing now.
-func (r *Enforcer[T]) toDecide(touched []string) []string {
-	if len(touched) == len(r.roster.ids) {
-		return touched
+func (r *Enforcer[T]) toDecide(touched []string, all bool) []string {
+	if all {
+		return r.roster.ids
 	}
 	ids := slices.Clone(touched)
 	for i := range r.record.Measures {

@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"iter"
 	"maps"
 	"slices"
 	"sync/atomic"
@@ -99,12 +100,29 @@ func (r *Enforcer[T]) current(c *Change) bool {
 
 // localChanged reports whether a change has any news that the log does not bring.
 func (r *Enforcer[T]) localChanged(c *Change) bool {
-	for range enforce.Changed(r.last.Local.NICs, c.Local.NICs, fsm.SameNICs) {
+	for range r.replugged(c) {
 		return true
 	}
-	for range enforce.Changed(r.last.Local.Devices, c.Local.Devices, slices.Equal) {
-		return true
+	return r.standingChanged(c)
+}
+
+// replugged iterates over the VMs for which a change has other NICs or devices.
+func (r *Enforcer[T]) replugged(c *Change) iter.Seq[string] {
+	return func(yield func(string) bool) {
+		nics := enforce.Changed(r.last.Local.NICs, c.Local.NICs, fsm.SameNICs)
+		devices := enforce.Changed(r.last.Local.Devices, c.Local.Devices, slices.Equal)
+		for _, ids := range []iter.Seq[string]{nics, devices} {
+			for id := range ids {
+				if !yield(id) {
+					return
+				}
+			}
+		}
 	}
+}
+
+// standingChanged reports whether the node has caught up, has heard from its hypervisor, or has started blocks by itself.
+func (r *Enforcer[T]) standingChanged(c *Change) bool {
 	return c.CaughtUp != r.last.CaughtUp || c.Local.Reported != r.last.Local.Reported || !maps.Equal(c.Local.Started, r.last.Local.Started)
 }
 

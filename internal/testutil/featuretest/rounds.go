@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"log/slog"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -16,6 +17,7 @@ import (
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/enforce/table"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/node/links"
 	"github.com/palisade/palisade/internal/state/follow"
 	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
@@ -28,7 +30,8 @@ func CheckRounds[T any](t *testing.T, newRestriction func() *restrict.Enforcer[T
 	now, withMeasures := time.Now(), 0
 	for seed := range uint64(seeds) {
 		random, state := rand.New(rand.NewPCG(seed, 0)), fsmtest.New(t) //nolint:gosec // a test
-		following, whole := openRecorded(t, newRestriction(), now), openRecorded(t, newRestriction(), now)
+		monitor := links.New(slog.New(slog.DiscardHandler))
+		following, whole := openRecorded(t, newRestriction(), monitor, now), openRecorded(t, newRestriction(), monitor, now)
 		c := Current(nil, nil)
 		var feed follow.Feed
 		for step := range steps {
@@ -40,6 +43,7 @@ func CheckRounds[T any](t *testing.T, newRestriction func() *restrict.Enforcer[T
 				}
 			}
 			c.Local.NICs = startOrStop(random, c.Local.NICs)
+			monitor.Set(replug(random, monitor.All())...)
 			// This starts a round, which not every change of the NICs for the next boot does.
 			state.Apply(fsm.ObserveVM{ID: "bystander", Name: strconv.Itoa(step), Node: "n1", Phase: fsm.PhaseStopped, Epoch: 1})
 			syncBoth(t, &feed, state, c, following, whole)
@@ -64,18 +68,33 @@ func firstDifference(got, want string) string {
 	return fmt.Sprintf("\n got %s\nwant %s", cut(got), cut(want))
 }
 
-// startOrStop seldom changes the running VMs, because all VMs are read again after that.
+// startOrStop may change the running VMs. Some of them share a tap.
 func startOrStop(random *rand.Rand, running enforce.Map[[]fsm.NIC]) enforce.Map[[]fsm.NIC] {
 	i := random.IntN(fsmtest.ChurnVMs)
-	switch random.IntN(20) {
+	switch random.IntN(8) {
 	case 0:
 		return running.Without(fsmtest.ChurnVM(i))
 	case 1, 2:
-		nic := fsm.NIC{MAC: fsm.MAC{0: 2, 5: byte(i)}, Tap: fmt.Sprint("tap", i)} //nolint:gosec // it is small
+		nic := fsm.NIC{MAC: fsm.MAC{0: 2, 5: byte(i)}, Tap: tapOf(random)} //nolint:gosec // it is small
 		return running.With(fsmtest.ChurnVM(i), []fsm.NIC{nic})
 	}
 	return running
 }
+
+// replug may remove an interface of the node, or add one, which is routed or a macvtap.
+func replug(random *rand.Rand, all []links.Link) []links.Link {
+	name, change := tapOf(random), random.IntN(8)
+	if change > 2 {
+		return all
+	}
+	all = slices.DeleteFunc(all, func(l links.Link) bool { return l.Name == name })
+	if change == 0 {
+		return all
+	}
+	return append(all, links.Link{Index: 1 + random.IntN(1<<30), Name: name, Kind: []string{"tun", "macvtap"}[change-1]})
+}
+
+func tapOf(random *rand.Rand) string { return fmt.Sprint("tap", random.IntN(fsmtest.ChurnVMs)) }
 
 func syncBoth[T any](t *testing.T, feed *follow.Feed, state *fsmtest.State, c restrict.Change, following, whole recorded[T]) {
 	t.Helper()
@@ -94,10 +113,10 @@ type recorded[T any] struct {
 	kernel *Kernel
 }
 
-func openRecorded[T any](t *testing.T, r *restrict.Enforcer[T], now time.Time) recorded[T] {
+func openRecorded[T any](t *testing.T, r *restrict.Enforcer[T], monitor *links.Monitor, now time.Time) recorded[T] {
 	t.Helper()
 	kernel := &Kernel{}
-	Open(t, r, restrict.Options{Kernel: kernel, Now: func() time.Time { return now }})
+	Open(t, r, restrict.Options{Kernel: kernel, Links: monitor, Now: func() time.Time { return now }})
 	return recorded[T]{r, kernel}
 }
 
