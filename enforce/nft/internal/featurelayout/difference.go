@@ -25,15 +25,20 @@ func WriteDifference(b *ruleset.Writer, have, want *Declaration, anew bool) (que
 		}
 		have = &Declaration{}
 	}
-	now := b.Create(have.Tables, want.Tables)
+	now, changes := b.Create(have.Tables, want.Tables), map[elementsPair]elementsChange{}
 	for _, f := range b.Families {
 		for _, name := range ruleset.InOrder(want.Tables.Of(f).Sets) {
 			at := ruleset.NameIn{Family: f, Name: name}
-			add, remove, err := changedElements(have.Elements[at], want.Elements[at], want.types[at])
-			if err != nil {
-				return nil, fmt.Errorf("set %s %s: %w", f, name, err)
-			}
 			set := now[f].Sets[name]
+			pair := elementsPair{have.Elements[at], want.Elements[at], set.KeyType}
+			change, known := changes[pair]
+			if !known {
+				if change.add, change.remove, err = changedElements(pair.have, pair.want, want.types[at]); err != nil {
+					return nil, fmt.Errorf("set %s %s: %w", f, name, err)
+				}
+				changes[pair] = change
+			}
+			add, remove := change.add, change.remove
 			queries = append(queries, queriesFor(at, set, add, remove)...)
 			if set.Flags&unix.NFT_SET_MAP != 0 { // a key that gets another chain is among both
 				b.DeleteElements(ruleset.Families{f}, name, int(set.KeyLen), remove)
@@ -46,6 +51,14 @@ func WriteDifference(b *ruleset.Writer, have, want *Declaration, anew bool) (que
 	b.Replace(now, want.Tables)
 	return queries, nil
 }
+
+// elementsPair identifies a change of elements. Many sets share theirs, above all those of one name in several families.
+type elementsPair struct {
+	have, want table.Elements
+	keyType    uint32
+}
+
+type elementsChange struct{ add, remove []nfnetlink.Element }
 
 // SameSets reports whether two declarations have the same tables with the same sets, whatever their elements are.
 func SameSets(a, b *Declaration) bool {

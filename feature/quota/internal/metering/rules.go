@@ -27,10 +27,11 @@ const allNICs = "vms"
 
 // layout is what the tables of a node are made of.
 type layout struct {
-	counted  []restrict.NICMatch
-	macs     map[string]fsm.MAC // see switchedNICs
-	limits   []limit
-	networks []fsm.Network
+	counted       []restrict.NICMatch
+	macs          map[string]fsm.MAC // see switchedNICs
+	limits        []limit
+	networks      []fsm.Network
+	counters, all []table.Set // see declareNICs
 	// skipRouting is true if no routed packet can be counted or limited. With br_netfilter, hooks for them would also cost bridged frames.
 	skipRouting bool
 }
@@ -115,6 +116,7 @@ func (p *layout) tables() []table.Table {
 	if len(all.Matches) == 0 {
 		return nil
 	}
+	p.declareNICs(all)
 	routed := p.table(table.Inet, all)
 	if p.skipRouting { // the sets stay, with what they have counted
 		routed.Chains = slices.DeleteFunc(routed.Chains, func(c table.Chain) bool { return c.Hook != "" })
@@ -123,18 +125,28 @@ func (p *layout) tables() []table.Table {
 	return append(tables, restrict.OnDevices(p.table(table.Netdev, all), all.Matches)...)
 }
 
+// declareNICs makes the sets of NICs once, so that all classes and families share their elements.
+func (p *layout) declareNICs(all restrict.Set) {
+	p.all = all.Declare()
+	counted := p.set("")
+	keys, sets := counted.Keys(), counted.Declare()
+	for _, c := range ledger.Classes() {
+		for i, set := range sets {
+			set.Name = p.set(c).NameFor(keys[i])
+			p.counters = append(p.counters, set)
+		}
+	}
+}
+
 // table returns the table of a family. all has the NICs that are counted or limited.
 func (p *layout) table(family table.Family, all restrict.Set) table.Table {
-	t := table.Table{Family: family}
-	for _, c := range ledger.Classes() {
-		t.Sets = append(t.Sets, p.set(c).Declare()...)
-	}
+	t := table.Table{Family: family, Sets: slices.Clone(p.counters)}
 	for _, ip := range families() {
 		t.Sets = append(t.Sets, table.Set{
 			Name: "asked_" + ip.name, Type: "ifname . " + ip.address, Dynamic: true, Size: askedSize, Timeout: askedTime,
 		})
 	}
-	t.Sets = append(t.Sets, all.Declare()...)
+	t.Sets = append(t.Sets, p.all...)
 	for _, d := range []fsm.Direction{fsm.Out, fsm.In} {
 		hook, first := restrict.Hook(d), append(p.fastPath(family, d, all.Matches), all.Rules(d, restrict.GotoPublic(d))...)
 		t.Chains = append(t.Chains, table.Chain{Name: hook, Hook: hook, Priority: priority, Rules: first})
