@@ -36,7 +36,7 @@ func (r *Enforcer[T]) plan(c *Change) (*outcome[T], error) {
 		sameGuests = r.roster.updateGuests(s, touched, p.Links)
 		p.Guests, p.ids = r.roster.guests, r.roster.ids
 	} else {
-		r.roster.guests, r.roster.taps = nil, nil
+		r.roster.guests, r.roster.taps, r.roster.left = nil, nil, nil
 	}
 	if p.View == nil { // an outdated state may give an address to the wrong VM
 		p.Guests, p.ids, sameGuests = maps.Clone(p.Guests), nil, false

@@ -17,6 +17,7 @@ type roster struct {
 	// replugged says that the hypervisor has reported other NICs or devices for touched VMs. taps has their interfaces, old and new.
 	replugged bool
 	taps      map[string]bool
+	left      []string // guests that are no longer among ids
 
 	ids    []string         // sorted
 	extra  []string         // those of ids that count although they may be on other nodes
@@ -56,6 +57,8 @@ func (l *roster) update(view *fsm.View, local *enforce.Local, extra []string) (t
 		relist = relist || stays != l.has(id)
 		if stays {
 			touched = append(touched, id)
+		} else if _, wasGuest := l.guests[id]; wasGuest {
+			l.left = append(l.left, id)
 		}
 	}
 	if l.touched.All || !slices.Equal(extra, l.extra) {
@@ -99,19 +102,18 @@ func (l *roster) has(id string) bool {
 
 // updateGuests brings the guests up to date, and reports whether they and the links are those of the last round.
 func (l *roster) updateGuests(s *State, touched []string, links []Link) (same bool) {
-	defer func() { l.taps = nil }()
+	defer func() { l.taps, l.left = nil, nil }()
 	links = slices.SortedFunc(slices.Values(links), func(a, b Link) int { return a.Index - b.Index })
 	if l.guests == nil {
 		l.guests, l.links = guestsOf(s, vmsOf(s.View, l.ids), links), links
 		return false
 	}
 	sameLinks := l.followLinks(links)
-	var left []string
-	for id, g := range l.guests {
-		if !l.has(id) {
-			left = append(left, id)
-		} else if slices.ContainsFunc(g.NICs, func(n fsm.NIC) bool { return l.taps[n.Tap] || l.taps[Venet] && onVenet(n) }) {
-			touched = append(touched, id)
+	if len(l.taps) > 0 {
+		for id, g := range l.guests {
+			if slices.ContainsFunc(g.NICs, func(n fsm.NIC) bool { return l.taps[n.Tap] || l.taps[Venet] && onVenet(n) }) && l.has(id) {
+				touched = append(touched, id)
+			}
 		}
 	}
 	changed := guestsOf(s, vmsOf(s.View, touched), links)
@@ -119,12 +121,12 @@ func (l *roster) updateGuests(s *State, touched []string, links []Link) (same bo
 		old, known := l.guests[id]
 		return known && reflect.DeepEqual(g, old)
 	})
-	if len(changed) == 0 && len(left) == 0 {
+	if len(changed) == 0 && len(l.left) == 0 {
 		return sameLinks
 	}
 	l.guests = maps.Clone(l.guests)
 	maps.Copy(l.guests, changed)
-	for _, id := range left {
+	for _, id := range l.left {
 		delete(l.guests, id)
 	}
 	return false
