@@ -39,6 +39,8 @@ type Block struct {
 	// MailCustomer is "yes" or "no" if the block's author has decided whether the customer is mailed. Otherwise the reason decides.
 	MailCustomer string   `pb:"131,intern,since=16" audit:"mail_customer"`
 	_            struct{} `for:"NewOnly" pb:"140,since=17" audit:"new_only"`
+	// EndsOnResale takes the place of a Holder if only billing may tell who has the address next. The leader ends such a block.
+	EndsOnResale bool `pb:"72,since=19" audit:"ends_on_resale"`
 	// Index is the log index at which the state, the terms or the exceptions last changed. A node whose kernel has reached it enforces the
 	// block if it is active, and does not enforce it if it is over.
 	Index    uint64 `pb:"12"`

@@ -14,7 +14,7 @@ func (op AddBlock) apply(a *applier) Result {
 	b := &Block{
 		Terms: op.terms(), Reason: cmp.Or(op.Reason, ReasonManual), Note: op.Note, PublicNote: op.PublicNote, Actor: a.actor,
 		State: BlockActive, CreatedAt: a.blockTime(), Index: a.index, Incident: op.Incident, Original: op.Original,
-		MailCustomer: op.MailCustomer,
+		MailCustomer: op.MailCustomer, EndsOnResale: op.EndsOnResale,
 	}
 	var refused *Error
 	if refused = first(checkWord("reason", b.Reason), checkNote(b.Note), checkPublicNote(b.PublicNote),
@@ -144,6 +144,9 @@ func (op LiftBlock) apply(a *applier) Result {
 	old, refused := a.openBlock(op.ID, op.IfRevision)
 	if refused = first(refused, checkNote(op.Note)); refused != nil {
 		return Result{Err: refused}
+	}
+	if a.actor == ByReassignment { // the leader does that since FormatEndsOnResale, and no earlier entry has this actor
+		return Result{Block: a.endBlock(old, BlockEnded, ByReassignment, a.Time())}
 	}
 	b := *old
 	b.State, b.LiftedBy, b.LiftedAt, b.Index, b.UnblockNote = BlockLifted, a.actor, a.Time(), a.index, op.Note

@@ -133,7 +133,7 @@ func (c *comparison) isRestored(b *fsm.Block) bool {
 func standIns(v *fsm.View, b *fsm.Block) (found []*fsm.Block) {
 	for o := range v.OpenOn(b.Target) {
 		sparesMore := slices.ContainsFunc(o.Exceptions(), func(e fsm.BlockException) bool { return !b.Excepts(e.Target) })
-		endsSooner := o.Holder != nil && (b.Holder == nil || *o.Holder != *b.Holder)
+		endsSooner := o.Holder != nil && (b.Holder == nil || *o.Holder != *b.Holder) || o.EndsOnResale && !b.IsForCustomer()
 		if b.Target.AllVMs && o.ID != b.ID || sparesMore || endsSooner {
 			continue
 		}
@@ -180,6 +180,7 @@ func (c *comparison) carryOver(b *fsm.Block) (ops []fsm.Op) {
 	op := fsm.AddBlock{
 		Target: b.Target, Terms: b.Terms, Reason: b.Reason, Note: carried(b.Note, b.ID), StartsAt: b.StartsAt, EndsAt: end(b), Force: true,
 		PublicNote: b.PublicNote, Override: b.Override, Holder: b.Holder, Incident: b.Incident, MailCustomer: b.MailCustomer,
+		EndsOnResale: b.EndsOnResale,
 	}
 	if c.from.HasExemptions() {
 		op.Original = cmp.Or(b.Original, b.ID)

@@ -26,6 +26,7 @@ type auditObject struct {
 	EndsAt           time.Time `json:"ends_at"`
 	ConfirmBy        time.Time `json:"confirm_by"`
 	MailCustomer     string    `json:"mail_customer"`
+	EndsOnResale     bool      `json:"ends_on_resale"`
 	Holder           *struct{}
 	Override         *struct{}
 
@@ -63,7 +64,7 @@ func (o *auditObject) block() *fsm.Block {
 	b := &fsm.Block{
 		ID: o.ID, Target: fsm.Target(o.Target), Reason: o.Reason, Note: o.Note, Actor: o.Actor, State: o.State,
 		CreatedAt: o.CreatedAt, StartsAt: o.StartsAt, EndsAt: o.EndsAt, ConfirmBy: o.ConfirmBy, MailCustomer: o.MailCustomer,
-		Terms: o.Terms(),
+		Terms: o.Terms(), EndsOnResale: o.EndsOnResale,
 	}
 	if senders := o.From.Senders; senders.List != "" || len(senders.Prefixes) > 0 {
 		b.From = &senders

@@ -52,7 +52,7 @@ func parts(n feature.Node) feature.Parts {
 			defer leads.Store(false)
 			defer reached.Store("")
 			return reconcile.Loop{Node: &n, Events: changesCaller, Pause: checkEvery, Reconcile: check}.Run(ctx)
-		}}, servicesLoop, addressesLoop},
+		}}, servicesLoop, addressesLoop, endResoldBlocks(&n, &past)},
 		Problems: append([]feature.Problem{{
 			Code: "billing_limit", Severity: fsm.Warning,
 			Advice: "If these blocks are intended, run palisade billing admit, or raise the limit with palisade account limit. " +

@@ -52,6 +52,9 @@ func findMoved(view *fsm.View, now time.Time) (description string, due time.Time
 		if !known || vm.Life != b.Holder.Life || vm.Owner != "" {
 			continue
 		}
+		if vm.State == fsm.VMGone && !vm.GoneAt.After(b.LiftedAt) { // billing has shown that the next holder is another client
+			continue
+		}
 		again := slices.AppendSeq(slices.Collect(view.OpenOn(b.Target)), view.OpenOn(fsm.Target{VM: vm.ID}))
 		if slices.ContainsFunc(again, func(other *fsm.Block) bool { return !other.CreatedAt.Before(b.LiftedAt) }) {
 			continue

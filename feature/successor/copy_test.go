@@ -10,5 +10,5 @@ import (
 
 func TestACopyOfABlockHasAllFields(t *testing.T) {
 	copyOf := func(b *fsm.Block) fsm.AddBlock { return copied(b, "2", time.Now()) }
-	fsmtest.CheckBlockCopy(t, copyOf, "Holder") // only blocks on prefixes have one
+	fsmtest.CheckBlockCopy(t, copyOf, "Holder", "EndsOnResale") // only blocks on prefixes have these
 }

@@ -19,24 +19,28 @@ func wantsDefaultHolder(r *wire.BlockRequest) bool {
 // idempotency key, or zero: a retry must propose the same op, even if the address has changed hands since.
 func withDefaultHolder(v *fsm.View, op fsm.AddBlock, first fsm.Result) fsm.AddBlock {
 	if first.Block != nil {
-		op.Holder = first.Block.Holder
+		op.Holder, op.EndsOnResale = first.Block.Holder, first.Block.EndsOnResale
 	} else {
-		op.Holder = defaultHolder(v, op.Target.Prefix)
+		op.Holder, op.EndsOnResale = defaultHolder(v, op.Target.Prefix)
 	}
 	return op
 }
 
-// defaultHolder returns the customer for whom a block on a prefix is meant, nil if it is meant for the addresses themselves.
-func defaultHolder(v *fsm.View, p netip.Prefix) *fsm.Holder {
+// defaultHolder returns the customer for whom a block on a prefix is meant, or else whether it gets fsm.Block.EndsOnResale. A block with
+// neither is meant for the addresses themselves.
+func defaultHolder(v *fsm.View, p netip.Prefix) (holder *fsm.Holder, endsOnResale bool) {
 	for vm := range v.VMsWithin(p) {
-		// Billing's word can't end a block, so its report of the next holder would be refused. Without a holder the report counts, and
-		// block_inherited names the new customer.
-		if isAddressOf(vm, p) && !syncstate.DependsOnBilling(v, vm, p) {
-			impact, _ := v.Impact(fsm.Target{Prefix: p}) // it refuses only unknown VMs
-			return impact.Holder
+		if !isAddressOf(vm, p) {
+			continue
 		}
+		impact, _ := v.Impact(fsm.Target{Prefix: p}) // it refuses only unknown VMs
+		// Billing's word alone can't end a block, so its report of the next holder would be refused. Without a holder the report counts.
+		if impact.Holder == nil || !syncstate.DependsOnBilling(v, vm, p) {
+			return impact.Holder, false
+		}
+		endsOnResale = v.Writes() >= fsm.FormatEndsOnResale
 	}
-	return nil
+	return nil, endsOnResale
 }
 
 // isAddressOf reports whether a prefix is no more than what a VM was given. A block on a wider network is meant for all VMs in it, even

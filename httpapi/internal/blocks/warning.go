@@ -91,7 +91,7 @@ func assignedText(v *fsm.View, b *fsm.Block) string {
 			continue
 		}
 		var limits []string
-		if b.Holder == nil {
+		if !b.IsForCustomer() {
 			limits = append(limits, "stays on the address if the platform gives it to another customer")
 		}
 		if a.Use == fsm.UseTranslated {

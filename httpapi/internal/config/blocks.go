@@ -41,7 +41,7 @@ func ruleOf(b *fsm.Block) blockRule {
 
 // mayStand reports whether a block is confirmed, has begun, and is not meant for a certain customer.
 func mayStand(b *fsm.Block) bool {
-	return (b.State == fsm.BlockActive || b.Paused()) && b.ConfirmBy.IsZero() && b.Holder == nil && b.Incident == ""
+	return (b.State == fsm.BlockActive || b.Paused()) && b.ConfirmBy.IsZero() && !b.IsForCustomer() && b.Incident == ""
 }
 
 // find returns the block with this rule, preferably one without an end; nil if there is none.

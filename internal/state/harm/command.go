@@ -44,7 +44,7 @@ func addBlock(b *fsm.Block, start, end time.Time) string {
 	}
 	if b.Holder != nil {
 		line += " --while-held"
-	} else if b.Target.Prefix.IsValid() {
+	} else if b.Target.Prefix.IsValid() && !b.EndsOnResale {
 		line += " --no-while-held"
 	}
 	if b.MailCustomer != "" { // otherwise a secret block would be mailed
