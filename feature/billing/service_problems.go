@@ -23,12 +23,14 @@ const bindTime = 2*retention.ClaimTime + 5*time.Minute
 
 // checkServices returns a loop for the leader, and the problems that it finds by comparing services with VMs.
 func checkServices(n *feature.Node) (feature.Loop, []feature.Problem) {
-	type findings struct{ unbilled, unbound, accounts string }
+	type findings struct{ unbilled, unbound, accounts, paid string }
 	var last atomic.Pointer[findings]
 	last.Store(&findings{})
 	check := func(context.Context) (time.Duration, error) { //nolint:unparam // the signature of Loop.Reconcile
 		view, now := n.View(), n.Now()
-		last.Store(&findings{text.FirstFew(findUnbilled(view, now), 3, "; "), findUnbound(view, now), findAccountConflicts(view)})
+		last.Store(&findings{
+			text.FirstFew(findUnbilled(view, now), 3, "; "), findUnbound(view, now), findAccountConflicts(view), findBlockedPayers(view, now),
+		})
 		return reconcile.Idle, nil
 	}
 	run := func(ctx context.Context) error {
@@ -47,6 +49,10 @@ func checkServices(n *feature.Node) (feature.Loop, []feature.Problem) {
 		Code: "billing_accounts", Severity: fsm.Warning,
 		Advice: "Give each billing system its own account_prefix in config.php. If equal numbers mean the same customer, run palisade billing share-clients for both.",
 		Look:   func(time.Time) string { return last.Load().accounts },
+	}, {
+		Code: "paid_but_blocked", Severity: fsm.Warning,
+		Advice: "If the customer has paid, lift the block. If not, suspend the service in billing, or block again with another reason.",
+		Look:   func(time.Time) string { return last.Load().paid },
 	}}
 }
 

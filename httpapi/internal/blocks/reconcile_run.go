@@ -121,6 +121,7 @@ func (r *reconcileRun) fleetOf(changes *syncPlan) services.Fleet {
 			then, _ := r.s.Opts.Past.Then(v, vm.ID, at)
 			return then.Owner
 		},
+		WasListed:        func(id string, at time.Time) bool { _, known := r.s.Opts.Past.Then(v, id, at); return known },
 		NotFound:         func(name string) string { return names.unknown(name).Detail },
 		IsPrivateAddress: func(name string) bool { return names.addresses && v.Private(names.prefix(name)) },
 	}

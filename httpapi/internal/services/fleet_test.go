@@ -194,6 +194,7 @@ func (f *testFleet) report(complete bool, lines []string) {
 			View: f.View(), Now: time.Now(), State: state, Blocks: f.blocks(), PlatformOwns: f.platformOwns, Find: f.find,
 			NotFound:         func(name string) string { return "no VM is called " + name },
 			LastAddresses:    func(gone *fsm.VM) []string { return f.addresses[gone.ID] },
+			WasListed:        func(string, time.Time) bool { return false },
 			OwnerAt:          f.ownerAt,
 			IsPrivateAddress: func(name string) bool { return strings.HasPrefix(name, "10.") },
 		}

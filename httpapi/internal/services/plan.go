@@ -3,6 +3,7 @@ package services
 import (
 	"cmp"
 	"fmt"
+	"net/netip"
 	"slices"
 	"time"
 
@@ -35,6 +36,8 @@ type Fleet struct {
 	LastAddresses func(gone *fsm.VM) []string
 	// OwnerAt returns who owned a VM at a time, or "" if that is not known.
 	OwnerAt func(vm *fsm.VM, at time.Time) string
+	// WasListed reports whether a hypervisor had a VM with an id at a time.
+	WasListed func(id string, at time.Time) bool
 	// IsPrivateAddress reports whether a name is an address that VMs of different customers may have.
 	IsPrivateAddress func(name string) bool
 	// PlatformOwns says, by id, whether the hypervisor names a VM's owner. It has only the VMs whose nodes have answered.
@@ -101,6 +104,8 @@ type service struct {
 	problem string
 	// provisional is true if vm is blocked for the service, but not bound to it yet.
 	provisional bool
+	// freesCustomer is true if its payment lifts a block that is not the caller's.
+	freesCustomer bool
 }
 
 type planner struct {
@@ -141,6 +146,7 @@ func reconcile(fleet Fleet, report *Report) *Plan {
 	p.decideOwners()
 	p.refuseForeignAccounts()
 	p.decideBlocks()
+	p.decidePayments()
 	if p.needsAll {
 		fleet.readsAll = true
 		return reconcile(fleet, report)
@@ -246,6 +252,8 @@ func (p *planner) finish() {
 		case s.object == nil && (!s.current || p.report.Complete && s.State == syncstate.Ended && s.vm == nil):
 		case s.provisional && s.stored.State == syncstate.Active: // once it is suspended, only its block shows the reinstallation
 			p.plan.Deferred = append(p.plan.Deferred, p.State.PutService(s.Service))
+		case s.freesCustomer: // once it is stored as active, no later report would see the payment
+			p.plan.Deferred = append(p.plan.Deferred, p.State.PutService(s.Service))
 		case s.Service != s.stored:
 			p.plan.Store = append(p.plan.Store, p.State.PutService(s.Service))
 		case p.report.Complete && s.State == syncstate.Ended && s.vm == nil && p.mayForget(s):
@@ -254,7 +262,8 @@ func (p *planner) finish() {
 	}
 }
 
-// mayForget reports whether an ended service is no longer needed. While staff block its deleted VM, it shows whom they have blocked.
+// mayForget reports whether an ended service is no longer needed. While staff block its deleted VM or its address, it shows whom
+// they have blocked.
 func (p *planner) mayForget(s *service) bool {
 	if s.VM == "" && p.room.usedUp() { // it has no binding to keep
 		return true
@@ -266,7 +275,10 @@ func (p *planner) mayForget(s *service) bool {
 			}
 		}
 	}
-	return p.Now.Sub(s.object.ChangedAt) > keepEnded && !p.mayHaveSuccessor(s)
+	isBlocked := func(address netip.Prefix) bool {
+		return slices.ContainsFunc(p.View.OpenOnAddresses(address), (*fsm.Block).IsForCustomer)
+	}
+	return p.Now.Sub(s.object.ChangedAt) > keepEnded && !p.mayHaveSuccessor(s) && !slices.ContainsFunc(s.Prefixes(), isBlocked)
 }
 
 // mayHaveSuccessor reports whether a new VM resembles the service's deleted one, and nobody has decided about that. Staff are not asked

@@ -79,7 +79,7 @@ func (p *planner) mayBeReinstall(s *service, vm *fsm.VM) (since time.Time, plaus
 	}
 	inTime := since.Sub(cmp.Or(s.LostAt, p.State.ReceivedAt, s.stored.QueriedAt)) < retention.MaxInstallTime
 	if s.HadPredecessorOf(vm) {
-		since, inTime = vm.Predecessor.Since, retention.ReplacedQuickly(vm.Predecessor)
+		since, inTime = vm.Predecessor.Since, retention.ReplacedQuickly(vm.Predecessor) || p.wasReplacedInSteps(vm)
 	} else if old, known := p.View.VM(s.VM); known && old.State == fsm.VMGone && s.WasBoundTo(old) && vm.AppearedAt.After(old.GoneAt) {
 		since, inTime = vm.AppearedAt, vm.AppearedAt.Sub(old.GoneAt) < retention.MaxInstallTime
 	}
@@ -99,6 +99,19 @@ func (p *planner) mayBeReinstall(s *service, vm *fsm.VM) (since time.Time, plaus
 		}
 	}
 	return since, false
+}
+
+// wasReplacedInSteps reports whether a reused id was never free for longer than a reinstallation takes. After two of them in quick
+// succession, the Predecessor is still the first VM. A VM in between that lived for less than a minute may be missed.
+func (p *planner) wasReplacedInSteps(vm *fsm.VM) bool {
+	const step, longest = time.Minute, retention.MaxInstallTime + time.Minute
+	listed := vm.Predecessor.GoneAt
+	for at := listed; at.Before(vm.Predecessor.Since) && at.Sub(listed) < longest; at = at.Add(step) {
+		if p.WasListed(vm.ID, at) {
+			listed = at
+		}
+	}
+	return vm.Predecessor.Since.Sub(listed) < longest && listed.After(vm.Predecessor.GoneAt)
 }
 
 // isAwaited reports whether another order waits for the newer VM that a service names. since is when that VM became known.
