@@ -165,12 +165,12 @@ func TestWithoutABlockTimeDecidesAboutAReusedID(t *testing.T) {
 		kept, asked bool
 	}{{"", time.Minute, true, false}, {"", time.Hour, false, false}, {"ann", time.Hour, false, false}, {"ann", time.Minute, true, true}} {
 		withHosting(t, func(h *hosting) {
-			h.start(machine(reusedID, c.owner, 1))
+			h.start(namesake(c.owner, 1))
 			h.Apply(fsm.PutObject{Kind: fsm.ObjectQuota, ID: "vm:" + reusedID, Data: `{"bytes":1}`})
 			h.Apply(fsm.AddBlock{Target: abuseBlock.Target, Reason: causes.QuotaReason, Note: causes.QuotaNote, Duration: 24 * time.Hour})
 			h.destroy(reusedID)
 			h.wait(c.gap)
-			h.start(machine(reusedID, "", 2))
+			h.start(namesake("", 2))
 			if h.problems() != "" {
 				h.t.Errorf("%+v: staff are asked at once: %s", c, h.problems())
 			}
@@ -184,9 +184,9 @@ func TestWithoutABlockTimeDecidesAboutAReusedID(t *testing.T) {
 
 func TestAServiceOfTheNewVMAloneDoesNotDecide(t *testing.T) {
 	withShop(t, func(s *shop) {
-		s.start(machine(reusedID, "", 1))
+		s.start(namesake("", 1))
 		s.Apply(fsm.PutObject{Kind: fsm.ObjectQuota, ID: "vm:" + reusedID, Data: `{"bytes":1}`})
-		s.start(machine(reusedID, "", 2))
+		s.start(namesake("", 2))
 		s.order("ann", reusedID)
 		s.wait(time.Hour)
 		if quota := s.setting(fsm.ObjectQuota, reusedID); quota == "" || !strings.Contains(s.problems(), reusedID) {

@@ -15,6 +15,13 @@ const reusedID = "pve-100"
 
 var annsAddress = []netip.Prefix{netip.MustParsePrefix("203.0.113.21/32")}
 
+// namesake returns a VM with the reused id, and the same name as all other such VMs.
+func namesake(owner string, serial int) inventory.VM {
+	vm := machine(reusedID, owner, serial)
+	vm.Name = "web"
+	return vm
+}
+
 // blockedVMOfAnn starts a VM with an active and a scheduled block, a quota, a declared address, and anti-spoofing off.
 func (h *hosting) blockedVMOfAnn(vm inventory.VM) {
 	h.start(vm)
@@ -44,7 +51,7 @@ func TestTheOwnerDecidesAboutAReusedID(t *testing.T) {
 	} {
 		for _, kind := range []string{"kvm", "lxc"} {
 			build := func(owner string, serial int) inventory.VM {
-				vm := machine(reusedID, owner, serial)
+				vm := namesake(owner, serial)
 				if kind == "lxc" {
 					vm.Fingerprint = ""
 				}
@@ -84,14 +91,14 @@ func TestBillingNamesTheNextOwnerBeforeTheVMExists(t *testing.T) {
 
 func TestWhatWasSetForTheNewVMStaysWithIt(t *testing.T) {
 	withHosting(t, func(h *hosting) {
-		h.blockedVMOfAnn(machine(reusedID, "", 1))
-		h.start(machine(reusedID, "", 2))
+		h.blockedVMOfAnn(namesake("", 1))
+		h.start(namesake("", 2))
 		own := h.Apply(fsm.AddBlock{Target: fsm.Target{VM: reusedID}}).Block
 		quota := fsm.PutObject{Kind: fsm.ObjectQuota, ID: "vm:" + reusedID, Data: `{"bytes":2}`}
 		if _, err := h.Propose(h.t.Context(), fsm.Command{Actor: "token:billing", Op: quota}); err != nil {
 			h.t.Fatal(err)
 		}
-		h.start(machine(reusedID, "bob", 2))
+		h.start(namesake("bob", 2))
 		open := slices.Collect(h.View().OpenOn(fsm.Target{VM: reusedID}))
 		if len(open) != 1 || open[0].ID != own.ID || h.setting(fsm.ObjectQuota, reusedID) != `{"bytes":2}` {
 			h.t.Errorf("it has the blocks %v and the quota %q", open, h.setting(fsm.ObjectQuota, reusedID))

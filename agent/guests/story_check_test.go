@@ -29,6 +29,8 @@ func (p *play) observe(id string) map[string]bool {
 	for _, b := range view.ApplyingTo(vm) {
 		switch {
 		case b.State != fsm.BlockActive:
+		case isStaffsUnpaid(b):
+			got["staff-unpaid"] = true
 		case b.Target.Account != "":
 			got["account"] = true
 		case causes.IsOfQuota(b):
@@ -125,6 +127,7 @@ func (p *play) checkMachine() (wrong []string) {
 			wrong = append(wrong, "lacks "+fact)
 		}
 	}
+	wrong = append(wrong, p.checkStaffBlock(got["staff-unpaid"], excused)...)
 	if p.pending || !p.live() || excused {
 		return wrong
 	}
@@ -148,6 +151,9 @@ func (p *play) checkBystanders() (wrong []string) {
 		got, owner := p.observe(p.second), p.vm(p.second).Owner
 		blocked := got["account"]
 		delete(got, "account")
+		if p.state == "suspended" || p.lapsedOrder || p.pending || p.namesBlockedPayer() {
+			delete(got, "staff-unpaid")
+		}
 		hasOwner := p.setOwners && !p.pending && p.otherSystem == ""
 		if len(got) > 0 || hasOwner && (owner != p.account(p.secondVM) || blocked != p.blocked[p.secondVM]) {
 			wrong = append(wrong, fmt.Sprintf("the second VM of %q has %v", owner, p.observe(p.second)))

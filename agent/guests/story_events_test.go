@@ -17,11 +17,12 @@ type storyEvent struct {
 }
 
 func storyEvents() []*storyEvent {
-	return slices.Concat(commonEvents(), panelEvents(), addressEvents())
+	return slices.Concat(commonEvents(), panelEvents(), addressEvents(), staffFirstEvents()[1:])
 }
 
 func commonEvents() []*storyEvent {
-	return slices.Concat(staffEvents(), orderEvents(), ownerEvents(), machineEvents("same-id"), machineEvents("new-id"))
+	return slices.Concat(staffEvents(), orderEvents(), ownerEvents(), machineEvents("same-id"), machineEvents("new-id"),
+		staffFirstEvents()[:1])
 }
 
 // eventNamed returns nil if there is no such event.
@@ -79,7 +80,7 @@ func orderEvents() []*storyEvent {
 	return []*storyEvent{
 		{name: "suspend", keepsOrder: true, possible: (*truth).active, means: func(t *truth) { t.state = "suspended" },
 			do: func(p *play) { p.set(p.service, "suspended") }},
-		{name: "pay", keepsOrder: true, possible: func(t *truth) bool { return t.exists && !t.active() }, means: activate,
+		{name: "pay", keepsOrder: true, possible: func(t *truth) bool { return t.exists && !t.active() }, means: (*truth).pay,
 			do: func(p *play) { p.set(p.service, "active") }},
 		{name: "cancel", possible: (*truth).live, means: (*truth).end, do: func(p *play) { p.set(p.service, "ended") }},
 		{name: "reorder", needsCron: true, possible: vmExists, means: activate, do: (*play).replaceOrder},

@@ -59,6 +59,7 @@ type truth struct {
 	endedInDebt   bool
 	endedUnclear  bool            // it is open whether the VM has a block once its service has ended
 	lapsedOrder   bool            // an older service of the machine is still suspended
+	staffBlock    bool            // a block for unpaid that staff have made may still apply
 	blocked       map[string]bool // accounts
 	facts         map[string]expectation
 	caseClient    string // the only client who may read the case
@@ -145,6 +146,12 @@ func (t *truth) unpaid() expectation {
 		return eitherWay // the debt is that of a client who has handed the machine over
 	}
 	return absent
+}
+
+// pay also ends the block of staff, if billing has seen the debt and the fleet knows whose the machine is.
+func (t *truth) pay() {
+	clean := t.state == "suspended" && !t.pending && !t.inDoubt() && !t.lapsedOrder
+	t.state, t.staffBlock = "active", t.staffBlock && !clean
 }
 
 func (t *truth) end() {
@@ -253,6 +260,7 @@ func (t *truth) newMachine(sameClient bool) {
 	if !sameClient {
 		t.nextClient()
 		clear(t.facts)
+		t.staffBlock = t.staffBlock && (t.pending || t.inDoubt())
 		return
 	}
 	t.expect(absent, "spent")

@@ -74,7 +74,7 @@ func (p *play) powerOn() {
 	}
 	blocked := false
 	for b := range p.View().OpenOn(fsm.Target{VM: p.guest.ID}) {
-		blocked = blocked || b.Reason == fsm.ReasonUnpaid && b.State == fsm.BlockActive
+		blocked = blocked || b.Reason == fsm.ReasonUnpaid && b.State == fsm.BlockActive && (!p.staffBlock || !isStaffsUnpaid(b))
 	}
 	// Until the VM is back, a new order that has only its address may as well be for the next holder of that address.
 	mayBeOtherMachine := p.pending && !p.byID

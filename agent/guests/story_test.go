@@ -109,6 +109,10 @@ func TestReleaseStoriesWhileOff(t *testing.T) { playStories(t, worlds, storiesWh
 
 func TestReleaseStoriesWithALift(t *testing.T) { playStories(t, worlds, storiesWithALift) }
 
+func TestReleaseStoriesOfADebtorWhomStaffBlock(t *testing.T) {
+	playStories(t, worlds, storiesWithStaffFirst)
+}
+
 func TestReleaseLongerAndHastierStories(t *testing.T) {
 	playStories(t, worlds, func(w world) []story { return sampleStories(w, *storyCount) })
 }
@@ -120,6 +124,9 @@ func TestStoriesThatPassAlone(t *testing.T) {
 		{"daily", "suspend same-customer +29m takeover:old-lapses"},
 		{"panel", "change-address:newcomer-off suspend:off"},
 		{"pools", "mail case wrong-owner"},
+		{"no-owners", "abuse +23h reinstall:same-id:59m0s +9m reinstall:same-id:59m0s suspend"},
+		{"no-owners", "abuse +696h cancel own-order:new-id:vm-first +744h reinstall:new-id:20s"},
+		{"proxmox", "second-vm suspend:account-first pay"},
 		{"libvirt", "mail own-order:new-id:order-first +696h reorder"},
 	} {
 		t.Run(c.world+" "+c.title, func(t *testing.T) {

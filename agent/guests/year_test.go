@@ -295,7 +295,6 @@ func (y *year) checkQuestions(when string) {
 	for id, s := range y.services {
 		blocks := slices.Collect(y.View().OpenOn(fsm.Target{VM: id}))
 		if slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return b.Note != s.quota }) {
-			y.seen["question"]++
 			if y.vm(id).Predecessor == nil || !strings.Contains(y.problems(), id) {
 				y.t.Fatalf("%s: %s has another customer's block, but the problems are %q", when, id, y.problems())
 			}
@@ -309,6 +308,9 @@ func (y *year) checkQuestions(when string) {
 		y.t.Fatal(err)
 	}
 	for _, q := range all.Items {
+		if q.State == "asked" {
+			y.seen["question"]++
+		}
 		if q.State == "asked" && len(q.Blocks) == 0 && (q.VM == q.Gone || time.Since(q.Since) > 25*time.Hour) {
 			y.t.Fatalf("%s: staff are asked without a block: %+v", when, q)
 		}

@@ -55,7 +55,11 @@ func (s *Successor) text() string {
 	if len(s.Settings) > 0 {
 		lacks = append(lacks, "lacks its settings ("+strings.Join(s.Settings, ", ")+")")
 	}
-	text := fmt.Sprintf("VM %s has replaced %s, but %s", name, s.Gone, strings.Join(lacks, " and "))
+	relation := "has replaced"
+	if strings.HasPrefix(s.Gone, s.VM+":") {
+		relation = "has the id of the archived"
+	}
+	text := fmt.Sprintf("VM %s %s %s, but %s", name, relation, s.Gone, strings.Join(lacks, " and "))
 	if s.Why != "" {
 		text += " (" + s.Why + ")"
 	}

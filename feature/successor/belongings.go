@@ -11,12 +11,14 @@ import (
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/retention"
+	"github.com/palisade/palisade/internal/state/tenancy"
 )
 
 // belongings finds what belongs to the VMs of a state.
 type belongings struct {
 	view   *fsm.View
-	marked []*fsm.VM // see notable; nil if they are not known
+	marked []*fsm.VM       // see notable; nil if they are not known
+	past   *tenancy.Reader // only plan needs it
 }
 
 // settings returns the objects of features that people have set for a VM.

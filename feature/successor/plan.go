@@ -102,8 +102,11 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 	case f.State == stateAsked && there && f.Service == "" && p.lapses(gone, f):
 		f.State, f.VM = stateAlone, ""
 		return &step{ops: []fsm.Op{put(f)}}
-	case f.State == stateAsked && there && f.Why == "" && p.restored(gone, heir, f.Same):
+	case f.State == stateAsked && there && f.Why == "" && (p.restored(gone, heir, f.Same) || returnsToOwner(gone, heir)):
 		f.State = stateFollows
+		return &step{ops: []fsm.Op{put(f)}}
+	case f.State == stateAsked && known && p.reinstalledAs(heir) != nil: // the question is about the machine, whatever its id
+		f.VM = p.reinstalledAs(heir).ID
 		return &step{ops: []fsm.Op{put(f)}}
 	case f.State == stateAlone, f.State == stateAsked && (!there || p.hasCloserCandidate(gone, f)):
 		vm, same := p.heir(gone, f)

@@ -20,6 +20,7 @@ type claims struct {
 	continues        bool     // such a service has not ended, so its next reports may follow the new VM
 	paid             bool     // such a service is active
 	followed         bool     // such a service has followed it
+	served           bool     // one of the two VMs has a service, or had one when billing last reported before the new VM came
 	identified       bool     // a new service names the VM by its id or public address, which no customer can choose
 }
 
@@ -36,6 +37,7 @@ func claimsOn(view *fsm.View, vm *fsm.VM) (c claims) {
 			c.earlier, c.billed = note(c.earlier, s.Client), true
 			c.continues = c.continues || s.VM == vm.ID && s.State != syncstate.Ended
 			c.paid = c.paid || s.VM == vm.ID && s.State == syncstate.Active
+			c.served = c.served || s.State != syncstate.Ended || !syncstate.RunOf(view, o).ReceivedAt.After(vm.Predecessor.Since)
 		}
 		bound := s.VM == vm.ID && s.WasBoundTo(vm) && s.State != syncstate.Ended
 		ordered := s.Name == vm.ID && s.AwaitsVM(vm.Predecessor.Since) // the order was reported before the hypervisor listed its VM
@@ -45,7 +47,7 @@ func claimsOn(view *fsm.View, vm *fsm.VM) (c claims) {
 				s.Client += " of " + run.Actor
 			}
 			c.current, c.followed = note(c.current, s.Client), c.followed || hadEarlier
-			c.identified = c.identified || s.Identifies(view, vm)
+			c.served, c.identified = true, c.identified || s.Identifies(view, vm)
 		}
 	}
 	return c
@@ -103,7 +105,9 @@ func inheritedBlocks(view *fsm.View, vm *fsm.VM) []*fsm.Block {
 // answerReuses returns the steps that answer the questions about reused ids which need no person.
 func (p *planner) answerReuses() (steps []step) {
 	for vm := range p.questioned() {
-		if answer := answerReuse(p.view, vm, p.now); answer != "" {
+		if p.isOtherMachine(vm) {
+			steps = append(steps, p.separate(vm))
+		} else if answer := answerReuse(p.view, vm, p.now); answer != "" {
 			steps = append(steps, step{ops: []fsm.Op{decideReuse(vm, answer)}})
 		}
 	}

@@ -51,6 +51,19 @@ func (p *planner) passedOn(gone *fsm.VM, f former) (next former, passed bool) {
 	return f, false
 }
 
+// reinstalledAs returns the VM to which the service of a gone one has passed, or nil.
+func (p *planner) reinstalledAs(gone *fsm.VM) *fsm.VM {
+	if gone.State != fsm.VMGone {
+		return nil
+	}
+	for _, s := range syncstate.ServicesOf(p.view, gone.ID) {
+		if heir, _ := p.view.VM(s.VM); s.CameFrom(gone) && s.NeverHad != gone.ID && isThere(heir) && s.WasBoundTo(heir) {
+			return heir
+		}
+	}
+	return nil
+}
+
 // needsAnswer reports whether a gone VM has something that its service must not lose silently.
 func needsAnswer(view *fsm.View, gone *fsm.VM) bool {
 	switch {

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/retention"
 	"github.com/palisade/palisade/internal/state/syncstate"
+	"github.com/palisade/palisade/internal/state/tenancy"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -30,6 +31,7 @@ type worker struct {
 	node   feature.Node
 	memory *memory
 	marks  marks
+	past   tenancy.Reader
 	open   atomic.Value // the text of the problem, a string
 	sold   atomic.Value // the result of soldWhileBlocked
 	moved  atomic.Value // the result of changedClient
@@ -105,6 +107,7 @@ func nextDeadline(b *belongings, all []Successor, now time.Time) (due time.Time,
 // round makes the changes that are due, and reports whether there were any. If so, further ones can be due.
 func (w *worker) round(ctx context.Context) (changed bool, err error) {
 	b := w.marks.read(&w.node)
+	b.past = &w.past
 	arrived, departed := w.memory.recall()
 	for _, s := range plan(b, arrived, departed, w.node.Now()) {
 		_, failed := w.node.Commit(ctx, cmp.Or(s.actor, "node:"+w.node.ID), s.ops...)

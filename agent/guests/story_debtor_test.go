@@ -1,0 +1,63 @@
+package guests
+
+import (
+	"strings"
+
+	"github.com/palisade/palisade/fsm"
+)
+
+// staffFirstEvents are suspensions that staff have anticipated by a block of their own: on the VM, or on its account.
+func staffFirstEvents() []*storyEvent {
+	means := func(t *truth) { t.state, t.staffBlock = "suspended", true }
+	suspend := func(p *play, field, target string) {
+		p.ask("POST /v1/blocks", `{"target":{%q:%q},"reason":"unpaid"}`, field, target)
+		p.set(p.service, "suspended")
+	}
+	return []*storyEvent{
+		{name: "suspend:staff-first", keepsOrder: true, possible: (*truth).active, means: means,
+			do: func(p *play) { suspend(p, "vm", p.guest.ID) }},
+		{name: "suspend:account-first", keepsOrder: true, possible: func(t *truth) bool { return t.active() && hasOwner(t) }, means: means,
+			do: func(p *play) { suspend(p, "account", p.account(p.client)) }},
+	}
+}
+
+// isStaffsUnpaid is true for the copies of such a block too.
+func isStaffsUnpaid(b *fsm.Block) bool {
+	return b.Reason == fsm.ReasonUnpaid && !strings.HasPrefix(b.Actor, "token:shop") && b.Note == ""
+}
+
+// namesBlockedPayer reports whether status names one of the client's VMs as blocked although it is paid.
+func (p *play) namesBlockedPayer() bool {
+	return p.namedIn("paid_but_blocked") || p.second != "" && strings.Contains(p.status("paid_but_blocked"), p.second)
+}
+
+// checkStaffBlock requires that a block by staff ends with the payment, and that status names a payer whom it still cuts off.
+func (p *play) checkStaffBlock(blocked, excused bool) []string {
+	switch {
+	case !blocked && p.namedIn("paid_but_blocked"):
+		return []string{"status names a block that it does not have"}
+	case !blocked, excused:
+	case !p.staffBlock:
+		return []string{"has the block of staff"}
+	case p.active() && !p.pending && !p.lapsedOrder && !p.namesBlockedPayer():
+		return []string{"status is silent about the block of staff"}
+	}
+	return nil
+}
+
+// storiesWithStaffFirst returns the stories in which one thing happens between such a suspension and the payment.
+func storiesWithStaffFirst(w world) (all []story) {
+	start, pay := newTruth(w), eventNamed("pay")
+	for _, first := range staffFirstEvents() {
+		if !first.possible(&start) {
+			continue
+		}
+		blocked := start.after(first)
+		for _, e := range storyEvents() {
+			if e.possible(&blocked) && pay.possible(new(blocked.after(e))) {
+				all = append(all, story{{storyEvent: first}, {storyEvent: e}, {storyEvent: pay}})
+			}
+		}
+	}
+	return all
+}
