@@ -80,7 +80,7 @@ func (w Walkthrough) Finish(t *testing.T, p Platform) {
 
 	s := startSuite(t, p)
 	// The default timeout is too short for a busy machine.
-	replacements := []string{"--wait", "--wait --timeout 60s", "guest1", p.Target.ID, "acct-42", w.Owner}
+	replacements := []string{"--wait", "--wait --timeout 60s", "guest1", p.Target.ID, " 42 ", " " + w.Owner + " "}
 	for pair := range slices.Chunk(InstallGuide.Scripts(t, blockSection, replacements...), 2) {
 		block, lift := pair[0], pair[1]
 		w.Shell(t, block)

@@ -11,7 +11,7 @@ const (
 	incusGuide   Guide = "incus.md"
 	libvirtGuide Guide = "libvirt.md"
 
-	guideOwner   = "acct-42"
+	guideOwner   = "42"
 	guideAddress = "203.0.113.7"
 )
 

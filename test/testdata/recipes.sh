@@ -12,12 +12,12 @@ type_password() {
 
 check_grace_period() {
 	refused palisade block add guest1 --reason unpaid
-	palisade exemption rm "$(palisade -o json exemption ls acct-42 --account | jq -r '.items[0].id')"
-	palisade block edit acct-42 --at +10d --for 28d
-	palisade exemption add acct-42 --account --reason unpaid --for 14d --note 'promised to pay'
+	palisade exemption rm "$(palisade -o json exemption ls 42 --account | jq -r '.items[0].id')"
+	palisade block edit 42 --at +10d --for 28d
+	palisade exemption add 42 --account --reason unpaid --for 14d --note 'promised to pay'
 	refused palisade block add guest1 --reason unpaid
-	palisade unblock acct-42 --account --reason unpaid
-	palisade exemption rm acct-42
+	palisade unblock 42 --account --reason unpaid
+	palisade exemption rm 42
 }
 
 check_open_ports() {
@@ -43,11 +43,11 @@ use_billing_token() {
 	palisade token create billing --role billing --expires +365d > billing.token
 	chmod 600 billing.token
 	billing() { palisade --server https://127.0.0.1:18441 --ca ca.pem --token-file billing.token "$@"; }
-	billing block add acct-42 --account --reason unpaid --key invoice-17
-	billing block lift acct-42 --account --reason unpaid --actor token:billing
+	billing block add 42 --account --reason unpaid --key invoice-17
+	billing block lift 42 --account --reason unpaid --actor token:billing
 	for body in "{\"do_not_block_until\": \"$(date -u -d '+7 days' +%FT%TZ)\"}" '{}'; do
 		curl -sS --noproxy '*' --fail-with-body --cacert ca.pem -H "Authorization: Bearer $(cat billing.token)" \
-			-X PUT https://127.0.0.1:18441/v1/accounts/acct-42 --json "$body"
+			-X PUT https://127.0.0.1:18441/v1/accounts/42 --json "$body"
 	done
 	billing vm set guest1 --owner acct-43
 }

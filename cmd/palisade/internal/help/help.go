@@ -27,15 +27,15 @@ func Details() map[string]string {
     palisade block add web --reason abuse --wait
     palisade block add web --port tcp/25 --direction out --reason abuse
     palisade block add 192.0.2.7 --rate 10mbit --direction in --for 2h
-    palisade block add acct-42 --account --kind redirect --reason unpaid --at +3d
+    palisade block add 42 --account --kind redirect --reason unpaid --at +3d
     palisade block add feed --list --direction out --reason attack --dry-run`,
 		"block lift": `Examples:
 
     palisade block lift web --reason unpaid
-    palisade block lift acct-42 --account --reason unpaid`,
+    palisade block lift 42 --account --reason unpaid`,
 		"exemption add": `Examples:
 
-    palisade exemption add acct-42 --account --reason unpaid --for 3d --note 'promised to pay'
+    palisade exemption add 42 --account --reason unpaid --for 3d --note 'promised to pay'
     palisade exemption add mail1 --port tcp/25
     palisade exemption add mail1 --incident mail --for 2d
     palisade exemption add 198.51.100.7 --list feed --for 30d
@@ -56,11 +56,11 @@ func Details() map[string]string {
     palisade block sync --reason unpaid --by id --column vm --owner-column client export.csv`,
 		"vm set": `Examples:
 
-    palisade vm set vm101 --owner acct-42
+    palisade vm set vm101 --owner 42
     palisade vm set vm101 --address 192.0.2.7 --address 2001:db8:1::/64`,
 		"account set": `Example:
 
-    palisade account set acct-42 --note 'pays by bank transfer'
+    palisade account set 42 --note 'pays by bank transfer'
 
 To give a debtor time, see palisade exemption add.`,
 		"list put": `Examples:
