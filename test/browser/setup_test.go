@@ -158,13 +158,13 @@ func (b *tab) admitDebtors() {
 	}
 	b.js(`fetch('/v1/billing-limit', {method: 'PUT', headers: {'Palisade-CSRF': '1', 'Content-Type': 'application/json'},
 		body: '{"accounts_per_hour":1}'}).then(r => r.ok)`, new(bool))
-	sync("ann\nbob")
+	sync("acct-1\nacct-2")
 	b.click("Admit")
-	b.until("the debtors are named", says("dialog [data-debtors]", "bob"))
+	b.until("the debtors are named", says("dialog [data-debtors]", "acct-2"))
 	b.checkLayout("admission")
-	sync("ann\ncarl")
+	sync("acct-1\nacct-3")
 	b.confirm("Admit")
-	b.until("the new debtors are named", says("dialog [data-debtors]", "carl")+" && "+says("dialog", "nobody was admitted"))
+	b.until("the new debtors are named", says("dialog [data-debtors]", "acct-3")+" && "+says("dialog", "nobody was admitted"))
 	b.confirm("Admit")
 	b.until("they are admitted", `!document.querySelector('dialog[open], [data-syncs] .warn')`)
 	sync("")
