@@ -1,6 +1,8 @@
 package guests
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"strings"
 
 	"github.com/palisade/palisade/fsm"
@@ -10,7 +12,11 @@ import (
 func staffFirstEvents() []*storyEvent {
 	means := func(t *truth) { t.state, t.staffBlock = "suspended", true }
 	suspend := func(p *play, field, target string) {
-		p.ask("POST /v1/blocks", `{"target":{%q:%q},"reason":"unpaid"}`, field, target)
+		clerk := p.account(fmt.Sprint("clerk", len(p.trace), "-")) // all stories together would reach one clerk's hourly limit
+		p.Apply(fsm.CreateToken{Name: clerk, Scope: fsm.ScopeOperator, Hash: sha256.Sum256([]byte(clerk))})
+		if err := p.call(clerk, "POST /v1/blocks", fmt.Sprintf(`{"target":{%q:%q},"reason":"unpaid"}`, field, target), nil); err != nil {
+			p.fault("%v", err)
+		}
 		p.set(p.service, "suspended")
 	}
 	return []*storyEvent{
