@@ -179,7 +179,7 @@ final class PalisadeModule
         }
         $this->sayStillBlocked($result['still_blocked'] ?? []);
         foreach (array_slice(array_column($result['results'] ?? [], 'block'), 0, self::MAX_LOGGED) as $block) {
-            $vm = $block['target']['vm'] ?? '';
+            $vm = $block['target']['vm'] ?? 'account ' . ($block['target']['account'] ?? '');
             if (!empty($block['warning'])) {
                 $this->say("$vm: {$block['warning']}");
             }

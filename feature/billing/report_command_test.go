@@ -27,6 +27,12 @@ func TestATableHasTheTimeOfItsFile(t *testing.T) {
 	}
 }
 
+func TestALiftedBlockOnAnAccountNamesIt(t *testing.T) {
+	if line := blockLine(&wire.Block{ID: "b1", Target: wire.Target{Account: "42"}, State: "lifted"}); line != "b1  account 42 is lifted" {
+		t.Errorf("the line is %q", line)
+	}
+}
+
 func TestTheExitCodeOfAReport(t *testing.T) {
 	for name, c := range map[string]struct {
 		result wire.SyncResult

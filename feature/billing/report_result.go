@@ -103,6 +103,9 @@ func (r *reportResult) text(queriedAt time.Time) string {
 
 func blockLine(b *wire.Block) string {
 	line := b.ID + "  " + b.Target.VM
+	if b.Target.Account != "" {
+		line += "account " + b.Target.Account
+	}
 	if b.VMName != "" {
 		line += " (" + b.VMName + ")"
 	}
