@@ -49,7 +49,7 @@ func newAntiSpoofer(n feature.Node) *antiSpoofer {
 	}
 	g.tables = restrict.New(restrict.Definition[terms]{
 		Names:  restrict.Names{Table: "source", Label: "sources", Title: "anti-spoofing"},
-		Decide: decide, Render: render, Around: g.around, Count: g.count, Outdated: grantsChanged,
+		Decide: decide, Share: sharePrivateSources, Render: render, Around: g.around, Count: g.count, Outdated: grantsChanged,
 		Reads: func(_ *restrict.State, o *fsm.Object) bool { return o.Kind == kindGrants.Name() },
 	})
 	to.NewGaugeFunc(prometheus.GaugeOpts{Name: "palisade_source_guard_enforced_index",
@@ -122,7 +122,7 @@ func (g *antiSpoofer) Report(_ context.Context, vm string) *nodeReport {
 		Report: Report{Why: b.why, Packets: h.dropped.Packets, Bytes: h.dropped.Bytes},
 		Since:  h.since, Reported: wire.Counters{Packets: h.reported.Packets, Bytes: h.reported.Bytes}, Sources: h.list(&b, time.Now()),
 	}
-	if r.Why == "" && len(b.private) > 0 {
+	if r.Why == "" && b.private != nil {
 		r.Why = whyPrivatePass
 	}
 	if why := g.tables.Broken(); why != "" {

@@ -6,7 +6,6 @@ import (
 	"net/netip"
 	"slices"
 	"strings"
-	"sync"
 
 	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
@@ -18,8 +17,8 @@ type terms struct {
 	// Extra addresses are allowed too, but do not restrict a VM of which no other address is known. Otherwise an upgrade that reads more
 	// from the hypervisor would begin to drop packets.
 	Extra []netip.Prefix `json:"extra,omitempty"`
-	// Private addresses are allowed if only billing has started the check, because it can't report them. An address on a NIC ends that.
-	Private []netip.Prefix `json:"private,omitempty"`
+	// Private lets privateSources pass: only billing has started the check, and it can't report them. An address on a NIC ends that.
+	Private bool `json:"private,omitempty"`
 	// MACs are those that staff have allowed. Suspended has a reason for each allowed one that is left out.
 	MACs       []fsm.MAC `json:"macs,omitempty"`
 	Suspended  []string  `json:"suspended,omitempty"`
@@ -33,7 +32,6 @@ type (
 
 // decide returns a measure for each VM whose addresses are to be checked.
 func decide(s *restrict.State) (measures []measure) {
-	private := sync.OnceValue(func() []netip.Prefix { return privateSources(s.View) })
 	for _, vm := range s.VMs {
 		mode := s.View.SourceMode(vm)
 		if mode == fsm.SourceOff {
@@ -42,9 +40,7 @@ func decide(s *restrict.State) (measures []measure) {
 		// The inventory of this node may not know the addresses of a container that is about to start.
 		m := measure{VM: vm.ID, What: "anti-spoofing", Terms: termsOf(vm)}
 		m.Terms.MACs, m.Terms.Suspended = usableMACs(s.View, vm)
-		if startedOnlyByBilling(vm) {
-			m.Terms.Private = private()
-		}
+		m.Terms.Private = startedOnlyByBilling(vm)
 		if mode == fsm.SourceReport {
 			m.What, m.Terms.ReportOnly = "", true
 		}
@@ -55,13 +51,16 @@ func decide(s *restrict.State) (measures []measure) {
 
 // bindings returns the bindings of a plan by VM. After a restore, a VM can have measures of both modes; the one that drops applies.
 func bindings(p *plan) map[string]binding {
-	all := make(map[string]binding, len(p.Measures))
+	all, private := make(map[string]binding, len(p.Measures)), privateSourcesOf(p)
 	for _, m := range p.Measures {
 		if _, bound := all[m.VM]; m.Terms.ReportOnly && (bound || p.Booting) {
 			continue
 		}
 		b := bind(p, &m)
 		b.reportOnly = m.Terms.ReportOnly
+		if m.Terms.Private && len(private.Ranges) > 0 && !startsCheck(addressesOf(p.Guests[m.VM].NICs)) {
+			b.private = private
+		}
 		all[m.VM] = b
 	}
 	return all
@@ -97,19 +96,19 @@ type binding struct {
 	addresses bool   // false: no address of the VM is known, so only its hardware addresses are enforced
 	why       string // why not everything is enforced; "" if everything is
 
-	private []netip.Prefix // those of the prefixes that pass without being the VM's own; see terms.Private
+	private *privateSources // these pass without being the VM's own; nil without terms.Private
 
 	reportOnly bool // packets that fail the checks pass
 }
 
-func (b *binding) allows(a netip.Addr) bool {
+func (b *binding) allows(a netip.Addr) bool { return b.lists(a) || b.private.contains(a) }
+
+func (b *binding) lists(a netip.Addr) bool {
 	return slices.ContainsFunc(b.prefixes, func(p netip.Prefix) bool { return p.Contains(a) })
 }
 
 // owns reports whether an address is known to be the VM's.
-func (b *binding) owns(a netip.Addr) bool {
-	return b.addresses && b.allows(a) && !slices.ContainsFunc(b.private, func(p netip.Prefix) bool { return p.Contains(a) })
-}
+func (b *binding) owns(a netip.Addr) bool { return b.addresses && b.lists(a) }
 
 // keyOf returns how the rules recognize the sender. An IP address would not do, because that is what they check.
 func keyOf(p *plan) restrict.Key {
@@ -129,10 +128,7 @@ func bind(p *plan, m *measure) binding {
 	guest := p.Guests[m.VM]
 	b := binding{why: guest.Unseen, prefixes: slices.Concat(m.Terms.Prefixes, addressesOf(guest.NICs))}
 	b.addresses = startsCheck(b.prefixes)
-	if len(m.Terms.Private) > 0 && !startsCheck(addressesOf(guest.NICs)) {
-		b.private = m.Terms.Private
-	}
-	b.prefixes = append(append(b.prefixes, m.Terms.Extra...), b.private...)
+	b.prefixes = append(b.prefixes, m.Terms.Extra...)
 	for _, c := range guest.Matches {
 		if c.Key == keyOf(p) {
 			b.nics = append(b.nics, c)

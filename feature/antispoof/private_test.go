@@ -41,8 +41,10 @@ func TestPrivateAddressesPassOnlyIfBillingAloneStartsTheCheck(t *testing.T) {
 		guest := restrict.Guest{
 			NICs: []fsm.NIC{{MAC: fsm.MAC{2}, Addresses: c.onNIC}}, Matches: []restrict.NICMatch{{Key: restrict.ByInterface}},
 		}
-		measures := decide(&restrict.State{View: f.View(), VMs: []*fsm.VM{&c.vm}})
-		bound := bindings(&plan{Guests: map[string]restrict.Guest{"a": guest}, Measures: measures})
+		state := &restrict.State{View: f.View(), VMs: []*fsm.VM{&c.vm}}
+		measures := decide(state)
+		shared := sharePrivateSources(state, measures, nil)
+		bound := bindings(&plan{Guests: map[string]restrict.Guest{"a": guest}, Measures: measures, Shared: shared})
 		b := bound["a"]
 		for address, want := range map[string]bool{
 			"203.0.113.7": true, "10.1.2.3": c.passes, "10.90.1.1": c.passes, "fd00::7": c.passes,
@@ -69,6 +71,13 @@ func TestPrivateSourcesArriveUntilAnAddressIsDeclared(t *testing.T) {
 	k.state.Apply(fsm.AssignAddresses{ID: "vnet1", Source: trusted.Source, Assignments: []fsm.Assignment{trusted}})
 	k.state.Apply(fsm.Network{Prefix: netip.MustParsePrefix("10.0.0.0/8")}.Put())
 	from := func(source string) []byte {
+		if target, advertises := strings.CutPrefix(source, "advertised "); advertises {
+			message := append([]byte{136, 0, 0, 0, 0, 0, 0, 0}, netip.MustParseAddr(target).AsSlice()...)
+			return frameOf(everybody, macOwn, ether6, inIP6(ownLinkLocal, "ff02::1", 58, message...)...)
+		}
+		if netip.MustParseAddr(source).Is6() {
+			return frameOf(everybody, macOwn, ether6, inIP6(source, "fd07::5", 253, []byte("palisade")...)...)
+		}
 		return frameOf(everybody, macOwn, ether4, inIP4(source, "10.7.0.5", 253, []byte("palisade")...)...)
 	}
 	check := func(want map[string]bool) {
@@ -88,6 +97,12 @@ func TestPrivateSourcesArriveUntilAnAddressIsDeclared(t *testing.T) {
 	check(map[string]bool{"10.1.2.3": true, "10.90.0.1": true, "203.0.113.8": false})
 	k.state.Apply(fsm.Network{Prefix: netip.MustParsePrefix("10.90.0.0/24"), Shared: true}.Put())
 	check(map[string]bool{"10.1.2.3": true, "10.90.0.1": false})
+	k.state.Apply(fsm.Network{Prefix: netip.MustParsePrefix("fc00::/7")}.Put())
+	ofNode := []netip.Addr{netip.MustParseAddr("10.1.2.1"), netip.MustParseAddr("fd00::1")}
+	k.state.Apply(fsm.PutNode{Node: fsm.Node{ID: "n1", Format: fsm.Format, Addresses: ofNode}})
+	check(map[string]bool{"10.1.2.3": true, "10.1.2.1": false, "fd00::7": true, "fd00::1": false, "2001:db8::1": false})
+	check(map[string]bool{"advertised fd00::7": true, "advertised fd00::1": false, "advertised 2001:db8::1": false})
+	b.Host.NS.ReloadRuleset()
 	k.state.Apply(fsm.DeclareVM{ID: "vnet1", Addresses: []netip.Prefix{own}})
 	check(map[string]bool{"10.1.2.3": false})
 }

@@ -22,6 +22,8 @@ const (
 	droppedSet = "dropped"
 	// reportedSet has the elements of tapSet that are in report mode, and counts what would have been dropped of each.
 	reportedSet = "reported"
+	// privateSet has the elements of tapSet for which privateSources pass.
+	privateSet = "private"
 	// rawSourceMAC is "ether saddr" for the family netdev, where nft has no name for the field.
 	rawSourceMAC = "@ll,48,48"
 	// priority comes before blocks (-500), so that no block mistakes a packet with a forged address for another VM's.
@@ -35,6 +37,9 @@ type allowed struct {
 	reported  table.Elements
 	macs      table.Elements
 	addresses map[prefixSet]table.Elements
+
+	private     *privateSources // nil if they pass for no NIC
+	privateNICs table.Elements
 }
 
 // prefixSet is a set of prefixes of one length, such as a4_24.
@@ -53,13 +58,17 @@ func (p prefixSet) String() string {
 // render returns tables that drop every packet of a restricted NIC unless a rule accepts it.
 func render(p *plan) restrict.Rules {
 	var nics []restrict.NICMatch
-	var keys, reported, macs []string
+	var keys, reported, macs, privateNICs []string
+	var private *privateSources
 	addresses := map[prefixSet][]string{}
 	for _, b := range bindings(p) {
 		for _, c := range b.nics {
 			nics, keys = append(nics, c), append(keys, c.Element)
 			if b.reportOnly {
 				reported = append(reported, c.Element)
+			}
+			if b.private != nil {
+				private, privateNICs = b.private, append(privateNICs, c.Element)
 			}
 			for _, mac := range b.macs {
 				macs = append(macs, c.Element+" . "+mac.String())
@@ -75,7 +84,7 @@ func render(p *plan) restrict.Rules {
 	}
 	a := allowed{
 		key: keyOf(p), nics: table.ElementsOf(keys...), reported: table.ElementsOf(reported...), macs: table.ElementsOf(macs...),
-		addresses: map[prefixSet]table.Elements{},
+		addresses: map[prefixSet]table.Elements{}, private: private, privateNICs: table.ElementsOf(privateNICs...),
 	}
 	for set, elements := range addresses {
 		a.addresses[set] = table.ElementsOf(elements...)
@@ -98,6 +107,9 @@ func (a *allowed) table(f table.Family) table.Table {
 		{Name: reportedSet, Type: nic, Counter: true, Elements: a.reported},
 		{Name: tapSet, Type: nic, Elements: a.nics},
 	}}
+	if a.private != nil {
+		t.Sets = append(t.Sets, table.Set{Name: privateSet, Type: nic, Elements: a.privateNICs})
+	}
 	if f == table.Bridge || f == table.Netdev {
 		t.Sets = append(t.Sets, table.Set{Name: macSet + "_raw", Type: nic + " . ether_addr", Elements: a.macs, Raw: true})
 	}
@@ -125,7 +137,14 @@ func (a *allowed) targetRules() (rules []string) {
 			rules = append(rules, fmt.Sprintf("%s . @th,64,128%s @%s_raw return", a.key.Field(fsm.Out), mask, p))
 		}
 	}
-	return append(rules, "goto bad_target")
+	return rules
+}
+
+func matchTarget(p netip.Prefix) string {
+	if p.IsSingleIP() {
+		return fmt.Sprintf("@th,64,128 0x%x", p.Addr().AsSlice())
+	}
+	return fmt.Sprintf("@th,64,128 & 0x%s == 0x%x", net.CIDRMask(p.Bits(), 128), p.Addr().AsSlice())
 }
 
 // prefixes returns the sets of prefixes, in the order of the rules: the longest prefixes first.
@@ -138,6 +157,14 @@ func (a *allowed) prefixes() []prefixSet {
 func (a *allowed) chains(f table.Family) (list []table.Chain) {
 	sender := a.key.Field(fsm.Out)
 	put := func(name string, rules ...string) { list = append(list, table.Chain{Name: name, Rules: rules}) }
+	// check adds a chain with the rules for a guest's own addresses. Other addresses go to bad, unless they pass as private ones.
+	check := func(name string, rules []string, v4 bool, match func(netip.Prefix) string, bad string) {
+		if a.private != nil {
+			put(name+"_private", a.private.rules(v4, match, bad)...)
+			rules = append(rules, sender+" @"+privateSet+" goto "+name+"_private")
+		}
+		put(name, append(rules, "goto "+bad)...)
+	}
 	// own adds a chain that accepts packets if the header field holds an address of the guest that sent them.
 	own := func(name, field string, v4 bool) {
 		var rules []string
@@ -146,7 +173,7 @@ func (a *allowed) chains(f table.Family) (list []table.Chain) {
 				rules = append(rules, fmt.Sprintf("%s . %s%s @%s return", sender, field, p.mask(), p))
 			}
 		}
-		put(name, append(rules, "goto bad_"+name)...)
+		check(name, rules, v4, func(p netip.Prefix) string { return field + " " + fsm.Target{Prefix: p}.String() }, "bad_"+name)
 	}
 	// unless adds a chain that drops packets that match. It also drops packets with less than 4 bytes of a transport header, because they are
 	// too short to tell.
@@ -172,7 +199,7 @@ func (a *allowed) chains(f table.Family) (list []table.Chain) {
 	if f != table.ARP {
 		own("own4", "ip saddr", true)
 		own("own6", "ip6 saddr", false)
-		put("own6_target", a.targetRules()...)
+		check("own6_target", a.targetRules(), false, matchTarget, "bad_target")
 		unless("udp4", "bad_dhcp", "udp dport 68") // DHCP answers
 		put("from4",
 			"ip frag-off & 0x1fff != 0 goto own4", // a later fragment
