@@ -98,6 +98,8 @@ type Block struct {
 	UnblockNote  string           `json:"unblock_note,omitempty" hide:"viewer" doc:"The note of the last lift or unblock"`
 	GraceUntil   time.Time        `json:"grace_until,omitzero" doc:"Until then, neither billing nor a policy can block the target again for this reason"`
 	Exceptions   []BlockException `json:"exceptions,omitempty" nullable:"false" doc:"The parts of the target that are not blocked"`
+	// EndsOnResale takes the place of Holder for an address that only billing knows.
+	EndsOnResale bool `json:"ends_on_resale,omitempty" doc:"It ends when billing reports that its address was sold to another client"`
 	OverriddenAt time.Time        `json:"overridden_at,omitzero" doc:"When its grace period or its exceptions last changed, or an unblock was undone"`
 	// Advice is only in answers to writes.
 	Advice []Advice `json:"advice,omitempty" nullable:"false" doc:"In responses to writes: what a filter, or a block of ports, does and the caller may not expect"`

@@ -96,7 +96,7 @@ func isSameBlock(open, wanted *client.Block) bool {
 	switch {
 	case open.Target != wanted.Target, open.Reason != wanted.Reason, !reflect.DeepEqual(open.Terms, wanted.Terms):
 		return false
-	case !reflect.DeepEqual(open.Holder, wanted.Holder), open.MailCustomer != wanted.MailCustomer:
+	case !reflect.DeepEqual(open.Holder, wanted.Holder), open.EndsOnResale != wanted.EndsOnResale, open.MailCustomer != wanted.MailCustomer:
 		return false
 	case wanted.Forced && !open.Forced:
 		return false

@@ -89,6 +89,9 @@ func printBlock(t console.Terminal, b *client.Block) {
 	if b.Holder != nil {
 		cli.Printf(t, "  only while %s has the address\n", cli.Cell(b.Holder.String()))
 	}
+	if b.EndsOnResale {
+		cli.Printf(t, "  only until billing reports that another client has the address\n")
+	}
 	changed, verb := b.Since, "in force on"
 	switch b.State {
 	case "pending":

@@ -35,7 +35,7 @@ func isEqualBlock(a, b *client.Block) bool {
 	sameException := func(x, y wire.BlockException) bool { return x.Target == y.Target }
 	return a.Target == b.Target && a.Reason == b.Reason && a.Actor == b.Actor && a.State == b.State &&
 		a.Note == b.Note && a.PublicNote == b.PublicNote && a.MailCustomer == b.MailCustomer &&
-		reflect.DeepEqual(a.Terms, b.Terms) && reflect.DeepEqual(a.Holder, b.Holder) &&
+		reflect.DeepEqual(a.Terms, b.Terms) && reflect.DeepEqual(a.Holder, b.Holder) && a.EndsOnResale == b.EndsOnResale &&
 		slices.EqualFunc(a.Exceptions, b.Exceptions, sameException) &&
 		sameTime(a.EndsAt, b.EndsAt) && sameTime(a.ConfirmBy, b.ConfirmBy) &&
 		(a.State == "active" || a.Paused && b.Paused || sameTime(a.StartsAt, b.StartsAt))

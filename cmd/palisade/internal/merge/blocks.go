@@ -71,6 +71,9 @@ func (m *merger) addBlocks(ctx context.Context) error {
 			delete(m.copies, b.ID)
 		} else {
 			m.copies[b.ID] = r.Block.ID
+			if b.EndsOnResale && !r.Block.EndsOnResale && r.Block.Holder == nil {
+				m.noteLostEnd(b)
+			}
 		}
 		if err := m.count("block", b.ID+" on "+b.Target.String(), refusal); err != nil {
 			return err
@@ -97,11 +100,15 @@ func (m *merger) requestFor(b *client.Block) client.BlockRequest {
 	if b.Holder != nil { // this fleet knows the holders of other addresses only once their nodes have joined
 		r.WhileHeld = slices.ContainsFunc(m.VMs, func(vm client.VM) bool { return slices.Contains(vm.Declared, b.Target.Prefix) })
 		if !r.WhileHeld {
-			m.t.Note("note: the block on %s no longer ends by itself when another customer gets the address\n", b.Target)
+			m.noteLostEnd(b)
 		}
 	}
-	r.KeepOnAddress = b.Target.Prefix != "" && !r.WhileHeld
+	r.KeepOnAddress = b.Target.Prefix != "" && !r.WhileHeld && !b.EndsOnResale // only the default gives EndsOnResale
 	return r
+}
+
+func (m *merger) noteLostEnd(b *client.Block) {
+	m.t.Note("note: the block on %s no longer ends by itself when another customer gets the address\n", b.Target)
 }
 
 func (m *merger) addExemptions(ctx context.Context) error {
