@@ -77,7 +77,8 @@ func allStories(t truth, events []*storyEvent, length int) (all []story) {
 func sampleStories(w world, count int) (all []story) {
 	random, events := rand.New(rand.NewPCG(*storySeed, uint64(len(w.name)))), storyEvents()
 	events = slices.DeleteFunc(events, func(e *storyEvent) bool { return e.name == "wrong-owner" && !w.pools }) // only a platform names one
-	for range count {
+	events = slices.DeleteFunc(events, func(e *storyEvent) bool { return strings.HasPrefix(e.name, "suspend:") && e.name != "suspend:off" })
+	for i := range count {
 		var s story
 		for t, length := newTruth(w), 2+random.IntN(3); len(s) < length; {
 			step := storyStep{storyEvent: events[random.IntN(len(events))]}
@@ -86,6 +87,9 @@ func sampleStories(w world, count int) (all []story) {
 			}
 			if len(s) > 0 && random.IntN(3) > 0 {
 				step.pause = storyPauses[random.IntN(len(storyPauses))]
+			}
+			if step.name == "suspend" && i%2 == 1 { // staff block first in half of the stories with a suspension
+				step.storyEvent = eventNamed("suspend:staff-first")
 			}
 			if step.possible(&t) {
 				s, t = append(s, step), t.after(step.storyEvent)
