@@ -10,6 +10,8 @@ import (
 	"slices"
 	"time"
 
+	"golang.org/x/sys/unix"
+
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/protocol"
@@ -17,7 +19,6 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/topology"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/node/links"
-	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // A node whose agent is dead can't name its VMs' segments or send test frames, but its VMs must be able to leave. They still run there,
@@ -97,7 +98,7 @@ func hasBridgeOf(bridges []string, place string) bool {
 	return slices.Contains(bridges, topology.BridgeOf(place))
 }
 
-// findNIC returns the bridges whose uplinks receive frames of a NIC. It sends probes, because an idle guest may send nothing for minutes.
+// findNIC returns the bridges that a NIC's frames enter from an uplink. It sends probes, because an idle guest may send none for minutes.
 // place is where the NIC's port is on this node, "" if it has none yet.
 func (m *mover) findNIC(ctx context.Context, vm string, mac fsm.MAC, place string) (bridges []string, _ error) {
 	view := m.node.View()
@@ -110,32 +111,51 @@ func (m *mover) findNIC(ctx context.Context, vm string, mac fsm.MAC, place strin
 	}
 	uplinks := uplinksByBridge(existing, maps.Collect(m.node.Guests()), place)
 	probes := probesFor(mac, state.AddressesOf(view, vm, []fsm.MAC{mac}))
-	for round := 0; ; round++ {
-		ports, err := m.kernel.PortsThatHeard(mac)
-		for bridge, own := range uplinks {
-			if slices.ContainsFunc(own, func(l links.Link) bool { return slices.Contains(ports, l.Index) }) {
-				bridges = append(bridges, bridge)
-			}
+	l, err := ether.ListenFor(mac)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = l.Close() }()
+	take := func(at ether.Ingress, _ []byte) (done bool) {
+		if bridge := enteredBridge(existing, uplinks, at); bridge != "" && !slices.Contains(bridges, bridge) {
+			bridges = append(bridges, bridge)
 		}
-		if err != nil || len(bridges) > 0 || round == rounds {
-			return bridges, err
+		return len(bridges) == len(uplinks)
+	}
+	_, err = within(rounds, func() (bool, error) {
+		if ctx.Err() != nil {
+			return false, nil
 		}
 		for _, at := range placesToProbe(existing, uplinks, place) {
 			if err := existing.SendIn(at, existing.Uplinks(at, nil), probes...); err != nil {
-				m.node.Log.Debug("a probe for a VM was not sent", "vm", vm, "place", at, "err", err) // for example, the bridge is down
+				m.node.Log.Debug("a probe for a VM was not sent", "vm", vm, "place", at, "err", err)
 			}
 		}
-		if !loop.Sleep(ctx, protocol.HearTime) {
-			return nil, nil
-		}
-	}
+		err := l.Read(time.Now().Add(protocol.HearTime), take)
+		return len(bridges) > 0, err
+	})
+	return bridges, err
 }
 
-// uplinksByBridge returns the uplinks of the bridge of a place, or for "" those of all bridges of the node's own network.
+// enteredBridge returns the bridge whose guests get a frame that has arrived at an uplink, "" if there is none. Forwarding tables can't
+// tell that: a bridge that does not filter VLANs also learns from tagged frames, which its guests ignore.
+func enteredBridge(existing topology.Interfaces, uplinks map[string][]links.Link, at ether.Ingress) string {
+	port, entered := existing.Indexed[at.Index].Name, existing.Entered(at)
+	if entered == port { // the frame has no tag, and the port's bridge does not filter VLANs
+		entered = existing.PlaceOf(port)
+	}
+	bridge := topology.BridgeOf(entered)
+	if !existing.HasPlace(entered) || !slices.ContainsFunc(uplinks[bridge], func(l links.Link) bool { return l.Index == at.Index }) {
+		return ""
+	}
+	return bridge
+}
+
+// uplinksByBridge returns the uplinks of the bridge of a place, or for "" those of all bridges of the node's own network that are up.
 func uplinksByBridge(existing topology.Interfaces, guests map[string][]fsm.NIC, place string) map[string][]links.Link {
 	all := map[string][]links.Link{}
 	for name, l := range existing.Named {
-		if l.Kind != "bridge" || place != "" && name != topology.BridgeOf(place) {
+		if l.Kind != "bridge" || l.Flags&unix.IFF_UP == 0 || place != "" && name != topology.BridgeOf(place) {
 			continue
 		}
 		if uplinks := existing.Uplinks(name, guests); len(uplinks) > 0 && existing.PlaceOf(uplinks[0].Name) != "" {

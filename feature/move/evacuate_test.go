@@ -13,6 +13,7 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/move/internal/cleanup"
+	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/homeapi"
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
@@ -24,6 +25,7 @@ import (
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 	"github.com/palisade/palisade/internal/testutil/nstest"
 	"github.com/palisade/palisade/internal/testutil/wait"
+	"github.com/palisade/palisade/internal/util/loop"
 )
 
 // evacuation has the VM web on n2, whose agent is dead. On n3, br0 is in the VM's segment, and br1 is not.
@@ -94,6 +96,31 @@ func (e *evacuation) refuses(bridge string) {
 	}
 }
 
+// broadcasts makes the VM send ARP requests until the test ends. They reach n3 with the tag of a VLAN, unless that is 0.
+func (e *evacuation) broadcasts(vlan uint16) {
+	e.t.Helper()
+	send := func() error {
+		return ether.Send("eth0", func(from net.HardwareAddr) []byte {
+			frame := ether.Probe(from, ether.Neighbour{Address: netip.MustParseAddr("10.8.0.1")})
+			if vlan == 0 {
+				return frame
+			}
+			return ether.WithTag(frame, vlan)
+		})
+	}
+	wait.Succeeds(e.t, "the VM sends", func() error { return e.vm.Do(send) })
+	done := make(chan struct{})
+	go func() {
+		defer close(done)
+		for loop.Sleep(e.t.Context(), protocol.HearTime/10) {
+			if err := e.vm.Do(send); err != nil {
+				e.t.Error(err)
+			}
+		}
+	}()
+	e.t.Cleanup(func() { <-done })
+}
+
 // setHome does what "palisade vm home web" does, and checks the status of the answer.
 func (e *evacuation) setHome(body string, want int) {
 	e.t.Helper()
@@ -123,20 +150,25 @@ func TestAVMLeavesADeadAgentIfItsSegmentIsHere(t *testing.T) {
 		e := newEvacuation(t)
 		e.refuses("")
 		e.vm.IP("addr add fe80::2/64 dev eth0 nodad")
-		var reply net.PacketConn // shows that the probe, and no frame that the VM sends by itself, has made it heard
+		var reply net.PacketConn // shows that the probe is valid, because the VM now also sends frames by itself
 		if err := e.vm.Do(func() (err error) { reply, err = net.ListenPacket("ip6:58", "::"); return err }); err != nil {
 			t.Fatal(err)
 		}
 		defer func() { _ = reply.Close() }()
-		e.node.IP("link set eth0 type bridge_slave learning off fdb_flush")
-		e.refuses("br0")
+		e.admits("br0")
 		_ = reply.SetDeadline(time.Now().Add(wait.Patience))
 		for packet := make([]byte, usualMTU); packet[0] != 128; {
 			if _, _, err := reply.ReadFrom(packet); err != nil {
 				t.Fatalf("the VM has got no valid echo request: %v", err)
 			}
 		}
-		e.node.IP("link set eth0 type bridge_slave learning on")
+	})
+	t.Run("its frames arrive only with a tag", func(t *testing.T) {
+		e := newEvacuation(t)
+		e.broadcasts(100)
+		e.refuses("")
+		e.refuses("br0")
+		e.broadcasts(0)
 		e.admits("br0")
 	})
 	t.Run("the agent hangs", func(t *testing.T) {

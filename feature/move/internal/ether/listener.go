@@ -1,6 +1,7 @@
 package ether
 
 import (
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"net"
@@ -9,10 +10,11 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/linux/packetsock"
 )
 
-// Listener receives the frames of one EtherType on all bridges of the node, and on interfaces that are in none.
+// Listener receives the frames of one EtherType or sender on all bridges of the node, and on interfaces that are in none.
 type Listener struct {
 	socket  *os.File
 	onPorts bool
@@ -28,24 +30,49 @@ type Ingress struct {
 // Listen returns a listener. With onPorts, it also receives frames on the ports of bridges, with their VLAN tags. Then the kernel runs its
 // filter for every packet that arrives at the node, so only nodes with bridges that filter VLANs use that.
 func Listen(protocol uint16, onPorts bool) (*Listener, error) {
-	o := packetsock.Options{Protocol: protocol}
 	if onPorts {
-		o.Protocol, o.Filter = unix.ETH_P_ALL, []unix.SockFilter{
-			{Code: unix.BPF_LD | unix.BPF_H | unix.BPF_ABS, K: TypeOffset}, // the kernel has taken the tag out of the frame
-			{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: uint32(protocol), Jf: 1},
-			{Code: unix.BPF_RET | unix.BPF_K, K: MinFrameSize},
-			{Code: unix.BPF_RET | unix.BPF_K},
-		}
-		o.Prepare = func(fd int) error {
-			_ = unix.SetsockoptInt(fd, unix.SOL_PACKET, unix.PACKET_IGNORE_OUTGOING, 1) // only saves work; old kernels lack it
-			return unix.SetsockoptInt(fd, unix.SOL_PACKET, unix.PACKET_AUXDATA, 1)
-		}
+		return listenOnPorts(field{unix.BPF_H, TypeOffset, uint32(protocol)}) // the kernel has taken the tag out of the frame
 	}
-	socket, err := packetsock.Listen(o)
+	socket, err := packetsock.Listen(packetsock.Options{Protocol: protocol})
 	if err != nil {
 		return nil, err
 	}
-	return &Listener{socket, onPorts}, nil
+	return &Listener{socket: socket}, nil
+}
+
+// ListenFor returns a listener for all frames from one sender. It costs as much as Listen with onPorts.
+func ListenFor(sender fsm.MAC) (*Listener, error) {
+	const senderOffset = 6
+	return listenOnPorts(field{unix.BPF_W, senderOffset, binary.BigEndian.Uint32(sender[:4])},
+		field{unix.BPF_H, senderOffset + 4, uint32(binary.BigEndian.Uint16(sender[4:]))})
+}
+
+// field is a value that a frame must have at an offset.
+type field struct {
+	size          uint16 // as in BPF
+	offset, value uint32
+}
+
+// listenOnPorts returns a listener on all interfaces for the frames that have all fields.
+func listenOnPorts(fields ...field) (*Listener, error) {
+	var filter []unix.SockFilter
+	for _, f := range fields {
+		filter = append(filter,
+			unix.SockFilter{Code: unix.BPF_LD | f.size | unix.BPF_ABS, K: f.offset},
+			unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: f.value, Jt: 1},
+			unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K})
+	}
+	socket, err := packetsock.Listen(packetsock.Options{
+		Protocol: unix.ETH_P_ALL, Filter: append(filter, unix.SockFilter{Code: unix.BPF_RET | unix.BPF_K, K: MinFrameSize}),
+		Prepare: func(fd int) error {
+			_ = unix.SetsockoptInt(fd, unix.SOL_PACKET, unix.PACKET_IGNORE_OUTGOING, 1) // only saves work; old kernels lack it
+			return unix.SetsockoptInt(fd, unix.SOL_PACKET, unix.PACKET_AUXDATA, 1)
+		},
+	})
+	if err != nil {
+		return nil, err
+	}
+	return &Listener{socket: socket, onPorts: true}, nil
 }
 
 // ListenOn returns a listener for all frames that arrive at one interface.
