@@ -57,10 +57,10 @@ func (m *mover) askOldNode(ctx context.Context, g feature.Guest, q protocol.Home
 			return answer, nil
 		}
 	}
-	if !note.Evacuation.Covers(g.From, m.node.Now()) {
+	if i := slices.IndexFunc(unheard, func(mac fsm.MAC) bool { return !note.Evacuation.Covers(g.From, mac, m.node.Now()) }); i >= 0 {
 		return nil, fmt.Errorf("%w, and %s does not hear interface %v. Start the agent of %s, or drain that node and run "+
 			`"palisade vm home %s NODE --bridge BRIDGE --mac %[3]v" to name a node in the VM's segment, `+
-			`or "palisade vm home %[5]s --here" to migrate the VM without a tunnel`, silent, m.node.ID, unheard[0], g.From, g.ID)
+			`or "palisade vm home %[5]s --here --mac %[3]v" to migrate it without a tunnel`, silent, m.node.ID, unheard[i], g.From, g.ID)
 	}
 	why := fmt.Sprintf("%s did not answer, and an admin has let the VM leave without a tunnel", g.From)
 	o.unlinked, o.nics = true, append(o.nics, unheard...)

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/feature/move/internal/cleanup"
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/homeapi"
+	"github.com/palisade/palisade/feature/move/internal/linktest"
 	"github.com/palisade/palisade/feature/move/internal/protocol"
 	"github.com/palisade/palisade/feature/move/internal/state"
 	"github.com/palisade/palisade/fsm"
@@ -34,6 +35,7 @@ type evacuation struct {
 	fleet    *apitest.Fleet
 	mover    *mover
 	node, vm nstest.NS
+	more     []fsm.NIC // beside the VM's first NIC
 }
 
 // newEvacuation gives the VM the address 10.8.0.2 and no IPv6, so it sends nothing by itself. The state knows the given addresses.
@@ -72,7 +74,7 @@ func newEvacuation(t *testing.T, known ...string) *evacuation {
 // arrives announces the VM on n3, as libvirt's hook does if bridge is "". Otherwise the VM's port is in that bridge.
 func (e *evacuation) arrives(bridge string) error {
 	e.t.Helper()
-	g := feature.Guest{ID: "web", From: "n2", NICs: []fsm.NIC{{MAC: apitest.MAC("web")}}}
+	g := feature.Guest{ID: "web", From: "n2", NICs: append([]fsm.NIC{{MAC: apitest.MAC("web")}}, e.more...)}
 	if bridge != "" {
 		g.NICs[0].Tap = "tap0"
 		e.node.IP("link set tap0 master " + bridge)
@@ -222,6 +224,42 @@ func TestAnAdminLetsAnUnheardVMLeaveADeadAgent(t *testing.T) {
 		}
 		e.mover.node.Now = func() time.Time { return time.Now().Add(state.EvacuationTime) }
 		e.refuses("")
+	})
+	first, second := apitest.MAC("web"), apitest.MAC("second")
+	withTwoNICs := func(t *testing.T) *evacuation {
+		t.Helper()
+		e := drained(t)
+		e.more = []fsm.NIC{{MAC: second}}
+		e.fleet.Apply(fsm.ObserveVM{ID: "web", Node: "n2", Phase: fsm.PhaseRunning, Epoch: 2, NICs: []fsm.NIC{{MAC: first}, {MAC: second}}})
+		return e
+	}
+	t.Run("one NIC after the other", func(t *testing.T) {
+		e := withTwoNICs(t)
+		e.setHome(`{"here":true,"mac":"`+first.String()+`"}`, http.StatusOK)
+		if err := e.arrives(""); err == nil || !strings.Contains(err.Error(), "web --here --mac "+second.String()) {
+			t.Fatalf("want a refusal that names the other NIC, got: %v", err)
+		}
+		e.setHome(`{"here":true,"mac":"`+second.String()+`"}`, http.StatusOK)
+		e.admits("")
+	})
+	t.Run("another NIC keeps its named home", func(t *testing.T) {
+		e := withTwoNICs(t)
+		e.setHome(`{"node":"n3","bridge":"br0","mac":"`+first.String()+`"}`, http.StatusOK)
+		e.setHome(here, http.StatusOK)
+		if note, _ := state.NoteOf(e.fleet.View(), "web"); len(note.Kept) != 1 {
+			t.Errorf("the home is forgotten: %+v", note)
+		}
+		e.admits("")
+	})
+	t.Run("another NIC keeps its tunnel", func(t *testing.T) {
+		e := withTwoNICs(t)
+		l := linktest.LinkTo(7, "n2", 1)
+		l.VM, l.MACs, l.Home.Node = "web", []fsm.MAC{first}, "n3"
+		e.fleet.Apply(l.Put())
+		e.setHome(here, http.StatusOK)
+		if len(state.ActiveLinks(e.fleet.View())) != 1 {
+			t.Error("the tunnel has ended")
+		}
 	})
 	t.Run("after it has come without the hook", func(t *testing.T) {
 		e := newEvacuation(t)

@@ -74,14 +74,17 @@ func putHome(ctx context.Context, f api.Fleet, in *homeInput, vm *fsm.VM, now ti
 	before, old := state.NoteOf(view, vm.ID)
 	note, _ := state.NoteOf(view, vm.ID)
 	var ops []fsm.Op
-	if body.Here && evacuated {
-		note.Evacuation = state.Evacuation{From: vm.Node, Until: now.Add(state.EvacuationTime)}
-	}
-	if body.Here {
+	switch {
+	case !body.Here:
+		err = wantHomes(ctx, f, vm, &note, nics, body, now)
+	case evacuated && body.MAC == "": // the consent is for NICs without a home, so the others keep theirs
+		note.Evacuate(vm.Node, now)
+	default:
+		if evacuated {
+			note.Evacuate(vm.Node, now, nics...)
+		}
 		note.Settled = state.StayOf(vm) // also if no NIC has a known home, because the VM's old node could not be asked
 		ops, err = state.ReplaceOffers(view, vm, nics, nil), endHomes(ctx, f, vm, &note, nics, body.Bridge)
-	} else {
-		err = wantHomes(ctx, f, vm, &note, nics, body, now)
 	}
 	if err != nil {
 		return err

@@ -29,11 +29,24 @@ const EvacuationTime = time.Hour
 type Evacuation struct {
 	From  string    `json:"from"`
 	Until time.Time `json:"until"`
+	MACs  []fsm.MAC `json:"macs,omitempty"` // the NICs that it is for; empty for all
 }
 
-// Covers reports whether the VM may leave a node without new links now.
-func (e Evacuation) Covers(from string, now time.Time) bool {
+// Covers reports whether a NIC may leave a node without a new link now.
+func (e Evacuation) Covers(from string, mac fsm.MAC, now time.Time) bool {
+	return e.isValid(from, now) && (len(e.MACs) == 0 || slices.Contains(e.MACs, mac))
+}
+
+func (e Evacuation) isValid(from string, now time.Time) bool {
 	return e.From == from && now.Before(e.Until)
+}
+
+// Evacuate records a consent for some NICs, or for all if none is given. NICs that a valid consent names stay covered.
+func (n *HomeNote) Evacuate(from string, now time.Time, macs ...fsm.MAC) {
+	if len(macs) > 0 && n.Evacuation.isValid(from, now) {
+		macs = append(WithoutMACs(n.Evacuation.MACs, macs), macs...)
+	}
+	n.Evacuation = Evacuation{From: from, Until: now.Add(EvacuationTime), MACs: macs}
 }
 
 // Ending ends a link for one NIC.
