@@ -23,10 +23,11 @@ var keyName = regexp.MustCompile(`^(.+)-\d+\.key$`)
 type Leftovers struct {
 	// Needed says why some backup may be readable only with these keys. It is "" if an admin's key opens each one.
 	Needed string
+	// Fleets are those that the keys belong to. The node may have been in others before its last one.
+	Fleets []string
 
-	home   Home
-	keys   []string // paths
-	fleets []string
+	home Home
+	keys []string // paths
 }
 
 // Leftovers examines the node's keys for all fleets. It returns nil if there are none.
@@ -38,14 +39,14 @@ func (h Home) Leftovers() (*Leftovers, error) {
 	l := &Leftovers{home: h}
 	for _, path := range paths {
 		if match := keyName.FindStringSubmatch(filepath.Base(path)); match != nil {
-			l.keys, l.fleets = append(l.keys, path), append(l.fleets, match[1])
+			l.keys, l.Fleets = append(l.keys, path), append(l.Fleets, match[1])
 		}
 	}
 	if len(l.keys) == 0 {
 		return nil, nil
 	}
-	l.fleets = slices.Compact(l.fleets)
-	for _, fleet := range l.fleets {
+	l.Fleets = slices.Compact(l.Fleets)
+	for _, fleet := range l.Fleets {
 		if err := h.checkAdminOpensAll(fleet); err != nil {
 			l.Needed = err.Error()
 			break
@@ -125,9 +126,9 @@ func (l *Leftovers) DeleteKeys() (failed error) {
 	return errors.Join(failed, files.SyncDir(l.home.KeyDir))
 }
 
-// DeleteAll deletes the keys and the backups, as Home.Wipe does.
+// DeleteAll deletes the keys and the backups of all Fleets, as Home.Wipe does.
 func (l *Leftovers) DeleteAll() (failed error) {
-	for _, fleet := range l.fleets {
+	for _, fleet := range l.Fleets {
 		failed = errors.Join(failed, l.home.Wipe(fleet))
 	}
 	return failed

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"fmt"
+	"strings"
 
 	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/cmd/palisade/internal/uninstall"
@@ -31,16 +32,26 @@ func planBackups(home backup.Home, choice string) (backupPlan, error) {
 	case err != nil:
 		return backupPlan{}, fmt.Errorf("the keys of this node's backups: %w; --backups keep leaves them as they are", err)
 	case choice == backupsDelete:
-		return backupPlan{steps: []uninstall.Step{{Text: wipeText(home), Do: left.DeleteAll}}}, nil
+		return backupPlan{steps: []uninstall.Step{{Text: wipeText(home) + ", for " + nameFleets(left.Fleets), Do: left.DeleteAll}}}, nil
 	case left.Needed == "":
 		return backupPlan{
 			steps: []uninstall.Step{{Text: "delete the keys of this node's backups in " + home.KeyDir, Do: left.DeleteKeys}},
 			note:  fmt.Sprintf("This node's backups in %s stay. Only an admin's key will open them.\n", folder),
 		}, nil
 	}
-	return backupPlan{question: fmt.Sprintf("The keys in %s open this node's backups, which have the fleet's secrets, and %s.\n"+
-		"Give --backups delete if the fleet goes on, or you have another backup. --backups keep leaves keys and backups on this disk.",
-		keyDir, cli.Cell(left.Needed))}, nil
+	return backupPlan{question: fmt.Sprintf("The keys in %s open this node's backups of %s, which have secrets, and %s.\n"+
+		"--backups delete deletes all these keys and backups. Copies elsewhere, as on a share, become unreadable too, "+
+		"unless an admin's key opens them.\n"+
+		"Give it if each fleet goes on, is no longer needed, or has a backup that opens without these keys. "+
+		"--backups keep leaves keys and backups on this disk.",
+		keyDir, nameFleets(left.Fleets), cli.Cell(left.Needed))}, nil
+}
+
+func nameFleets(ids []string) string {
+	if len(ids) == 1 {
+		return "the fleet " + cli.Cell(ids[0])
+	}
+	return "the fleets " + cli.Cell(strings.Join(ids, ", "))
 }
 
 func wipeText(home backup.Home) string {

@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/palisade/palisade/internal/node/backup"
@@ -57,5 +58,21 @@ func TestUninstallLeavesNoKeyBesideItsBackupsUnasked(t *testing.T) {
 	}
 	if plan, err := planBackups(backup.HomeBeside(t.TempDir()+"/data"), ""); err != nil || plan.question != "" || len(plan.steps) > 0 {
 		t.Errorf("a node that has never written a backup: %+v, %v", plan, err)
+	}
+}
+
+func TestUninstallSaysWhatIsLostWithTheKeys(t *testing.T) {
+	home := homeWithBackup(t, false)
+	if _, err := home.AddRecipient(backup.Recipients{}, "f2", 0); err != nil {
+		t.Fatal(err)
+	}
+	asked, err := planBackups(home, "")
+	for _, want := range []string{"the fleets f1, f2", "Copies elsewhere, as on a share, become unreadable"} {
+		if err != nil || !strings.Contains(asked.question, want) {
+			t.Errorf("the question lacks %q: %q, %v", want, asked.question, err)
+		}
+	}
+	if plan, err := planBackups(home, backupsDelete); err != nil || !strings.Contains(plan.steps[0].Text, "the fleets f1, f2") {
+		t.Errorf("the step does not name the fleets: %+v, %v", plan, err)
 	}
 }
