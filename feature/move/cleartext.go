@@ -122,7 +122,7 @@ func (m *mover) encrypt(ctx context.Context, l *state.StoredLink) error {
 		return err
 	}
 	if !heard {
-		return fmt.Errorf("no encrypted packet from %s arrives at %s%s", m.node.ID, s.Far.Node, firewallHint(l))
+		return fmt.Errorf("no encrypted packet from %s arrives at %s%s", m.node.ID, s.Far.Node, m.hintFor(l))
 	}
 	if !s.Sends {
 		m.node.Log.Info("a VM's tunnel changes to encryption", "vm", l.VM, "to", s.Far.Node)
@@ -135,6 +135,28 @@ func (m *mover) encrypt(ctx context.Context, l *state.StoredLink) error {
 		err = errors.Join(err, failed)
 	}
 	return err
+}
+
+// hintFor says what may keep the encrypted packets of an existing link from arriving.
+func (m *mover) hintFor(l *state.StoredLink) string {
+	s, _ := l.SideOf(m.node.ID)
+	far, known := m.node.View().Node(s.Far.Node)
+	if !known {
+		return firewallHint(l)
+	}
+	return hintInside(m.kernel.OtherWireGuard(s.Near.Address, s.Far.Address), l, far)
+}
+
+// hintInside is hintFor a link that runs in a WireGuard interface of the hoster, or in none if that is "". Release 0.11 trusts each such
+// interface, and then has no peer for the link. The link stays as it is meanwhile, because only a test frame that arrives changes it.
+func hintInside(other string, l *state.StoredLink, far *fsm.Node) string {
+	switch {
+	case other == "" || l.Encrypted.Any():
+		return firewallHint(l)
+	case far.Format < strictFormat:
+		return fmt.Sprintf(" (upgrade %s: its release leaves the tunnel to %s, whose peer is not known to be that node)", far.ID, other)
+	}
+	return fmt.Sprintf("%s; %s is not trusted, because its peer is not at an address of %s", firewallHint(l), other, far.ID)
 }
 
 func firewallHint(l *state.StoredLink) string {
@@ -157,7 +179,7 @@ func (m *mover) inClearText(time.Time) string {
 			continue
 		}
 		if r.why == "" {
-			r.why = fmt.Sprintf("no encrypted packet from %s has arrived here%s", l.Home.Node, firewallHint(&l))
+			r.why = fmt.Sprintf("no encrypted packet from %s has arrived here%s", l.Home.Node, m.hintFor(&l))
 		}
 		texts = append(texts, fmt.Sprintf("the tunnel of VM %s to %s is in clear text: %s", l.VM, l.Home.Node, r.why))
 	}

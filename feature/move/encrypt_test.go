@@ -124,6 +124,27 @@ func TestAPeerIsTheFarNodeOnlyAtItsAddresses(t *testing.T) {
 	}
 }
 
+func TestTheHintBlamesNoFirewallForAnOldReleaseInTheHostersWireGuard(t *testing.T) {
+	for _, c := range []struct {
+		other         string
+		format        uint32
+		encrypted     bool
+		want, without string
+	}{
+		{other: "wg0", format: 18, want: "upgrade a", without: "firewalls"},
+		{other: "wg0", format: 18, encrypted: true, want: "firewalls", without: "wg0"},
+		{other: "wg0", format: 19, want: "palwg); wg0 is not trusted", without: "upgrade"},
+		{format: 18, want: "firewalls", without: "upgrade"},
+	} {
+		l := linktest.LinkTo(7, "b", 1)
+		l.Encrypted.Away = c.encrypted
+		if got := hintInside(c.other, &l, &fsm.Node{ID: "a", Format: c.format}); !strings.Contains(got, c.want) ||
+			strings.Contains(got, c.without) {
+			t.Errorf("%+v: %q", c, got)
+		}
+	}
+}
+
 func TestTheKeyOfAFormerNodeStaysWhileALinkNeedsIt(t *testing.T) {
 	m, f := pair{keys: "a b gone needed"}.away(t)
 	f.Apply(new(linktest.LinkTo(7, "needed", 1)).Put())

@@ -265,7 +265,7 @@ var both = state.Encrypted{Home: true, Away: true}
 func TestSlowWireGuardOfDebiansKernel(t *testing.T) {
 	debian := nstest.Debian{Modules: []string{"veth", "nf_tables"}, Programs: []string{"ping", "wg", "nstat", "bridge"}}
 	t.Log(debian.Run(t, "^(TestATrialNamesTheMissingRule|TestOnlyAWireGuardToTheFarNodeIsTrusted|"+
-		"TestTheRouterReadsNothing|TestWireGuardSharesThePort)$"))
+		"TestALinkOutlastsAFarEndWithoutAPeer|TestTheRouterReadsNothing|TestWireGuardSharesThePort)$"))
 }
 
 func needWireGuard(t *testing.T) {
@@ -370,6 +370,29 @@ func TestOnlyAWireGuardToTheFarNodeIsTrusted(t *testing.T) {
 		if err := ns.Do(func() error { return m.chooseEncryption(t.Context(), &l) }); err != nil || l.Encrypted.Both() == c.trusted {
 			t.Errorf("%+v: the link is encrypted: %+v, %v", c, l.Encrypted, err)
 		}
+	}
+	var hint string
+	_ = ns.Do(func() error { hint = m.hintFor(new(linktest.LinkTo(7, "b", 1))); return nil })
+	if !strings.Contains(hint, "upgrade a: its release leaves the tunnel to wg0") {
+		t.Errorf("the hint for an old far end is %q", hint)
+	}
+}
+
+// TestALinkOutlastsAFarEndWithoutAPeer has a far end that leaves the link to the hoster's WireGuard, as release 0.11 does.
+func TestALinkOutlastsAFarEndWithoutAPeer(t *testing.T) {
+	needWireGuard(t)
+	s := newSites(t, false)
+	s.publishKeys()
+	s.apply(state.Encrypted{})
+	s.do("b", func() error {
+		return errors.Join(s.movers["b"].sharedPort.Apply(t.Context()), s.movers["b"].wireGuard.Stop())
+	})
+	side, _ := s.link.SideOf("a")
+	if s.enters(sizeProbe, func(l *state.StoredLink, frame []byte) error { return sendEncrypted(l, side, frame) }) {
+		t.Error("the proof arrives, so the link would be encrypted")
+	}
+	if n := s.readable(); n != 20 {
+		t.Errorf("%d of 20 packets have passed in clear text", n)
 	}
 }
 
