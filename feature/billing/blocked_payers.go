@@ -12,13 +12,20 @@ import (
 // findBlockedPayers names the VMs that are blocked for unpaid, although billing has an active service for them and knows of no debt.
 func findBlockedPayers(view *fsm.View, now time.Time) string {
 	var found text.Findings
+	stopped := map[fsm.Target]bool{}
+	for _, d := range syncstate.StoppedDebts(view, now) {
+		for _, t := range d.Owing() {
+			stopped[t] = true
+		}
+	}
+	owes := func(t fsm.Target, actor string) bool { return stopped[t] || hasDebt(view, t, actor, now) }
 	for b := range view.Blocks("") {
-		if b.State != fsm.BlockActive || b.Reason != fsm.ReasonUnpaid || b.IsFilter() || b.Target.AllVMs || hasDebt(view, b.Target, now) {
+		if b.State != fsm.BlockActive || b.Reason != fsm.ReasonUnpaid || b.IsFilter() || b.Target.AllVMs || owes(b.Target, "") {
 			continue
 		}
 		for vm := range view.Targeted(b.Target) {
 			service, actor := payingService(view, vm)
-			if service == "" || hasDebt(view, fsm.Target{VM: vm.ID}, now) || !slices.Contains(view.ApplyingTo(vm), b) {
+			if service == "" || owes(fsm.Target{VM: vm.ID}, actor) || !slices.Contains(view.ApplyingTo(vm), b) || owes(b.Target, actor) {
 				continue
 			}
 			found.Add(vm.ID, "service %s of %s is active, but %s has blocked its VM %s for unpaid (%s on %s)",
@@ -29,14 +36,14 @@ func findBlockedPayers(view *fsm.View, now time.Time) string {
 	return found.String()
 }
 
-// hasDebt reports whether a billing system that still reports has a suspended service for a VM or an account.
-func hasDebt(view *fsm.View, t fsm.Target, now time.Time) bool {
+// hasDebt reports whether actor, or a billing system that still reports, has a suspended service for a VM or an account.
+func hasDebt(view *fsm.View, t fsm.Target, actor string, now time.Time) bool {
 	vm, isVM := view.VM(t.VM)
 	for o, s := range syncstate.Debts(view, t) {
 		if isVM && isForOtherClient(&s, vm) {
 			continue
 		}
-		if run := syncstate.RunOf(view, o); run.StillReports(view, now) {
+		if run := syncstate.RunOf(view, o); run.Actor == actor || run.StillReports(view, now) {
 			return true
 		}
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
@@ -84,23 +85,136 @@ func TestABlockStaysIfBillingNeverSawTheDebt(t *testing.T) {
 
 func TestABlockOfStaffEndsWithTheLastDebt(t *testing.T) {
 	for second, target := range map[string]fsm.Target{"a": {VM: "a"}, "b": {Account: "ann"}} {
-		line := func(id, vm, state string) string {
-			return fmt.Sprintf(`{"id":%q,"client":"ann","vm":%q,"state":%q}`, id, vm, state)
-		}
 		for _, complete := range []bool{true, false} {
 			b := newShop(t)
 			b.setOwners = true
 			b.f.ApplyAsStaff(fsm.AddBlock{Target: target, Reason: fsm.ReasonUnpaid})
-			b.cron(line("1", "a", "suspended"), line("2", second, "suspended"))
+			b.cron(lineOfAnn("1", "a", "suspended"), lineOfAnn("2", second, "suspended"))
 			b.later(time.Second)
 			if complete {
-				b.report(b.now, true, line("1", "a", "active"), line("2", second, "suspended"))
+				b.report(b.now, true, lineOfAnn("1", "a", "active"), lineOfAnn("2", second, "suspended"))
 			} else {
-				b.report(b.now, false, line("1", "a", "active"))
+				b.report(b.now, false, lineOfAnn("1", "a", "active"))
 			}
 			b.expectPayer("with one debt left", true, false)
-			b.cron(line("1", "a", "active"), line("2", second, "active"))
+			b.cron(lineOfAnn("1", "a", "active"), lineOfAnn("2", second, "active"))
 			b.expectPayer("without a debt", false, false)
 		}
+	}
+}
+
+// reportAsRoot sends a complete report as a person would.
+func (b *bed) reportAsRoot(lines ...string) {
+	b.t.Helper()
+	b.later(time.Second)
+	query := "?by=id&complete=true&queried_at=" + b.now.UTC().Format(time.RFC3339Nano)
+	b.want(http.StatusOK, "", http.MethodPost, servicesPath+query, apitest.Tokens()["root"], strings.Join(lines, "\n"))
+}
+
+func lineOfAnn(id, vm, state string) string {
+	return fmt.Sprintf(`{"id":%q,"client":"ann","vm":%q,"state":%q}`, id, vm, state)
+}
+
+func TestAPaymentEndsAnAccountsBlockThatTheReporterHasImported(t *testing.T) {
+	for _, complete := range []bool{true, false} {
+		b := newShop(t)
+		b.f.Apply(fsm.DeclareVM{ID: "a", Owner: "client-1"})
+		b.want(http.StatusOK, `"blocked":1`, http.MethodPut, "/v1/sync/unpaid?names=account", "shop-token", "client-1\n")
+		b.cron("1/a/suspended")
+		b.expectPayer("in debt", true, false)
+		b.later(time.Second)
+		b.report(b.now, complete, "1/a/active")
+		b.expectPayer("after the payment", false, false)
+	}
+}
+
+// stopDebt sends a report that the hourly limit stops. Besides the lines, it has too many other debtors.
+func (b *bed) stopDebt(lines ...string) {
+	b.t.Helper()
+	for i := range customers {
+		b.f.Apply(fsm.DeclareVM{ID: fmt.Sprint("vm", i), Owner: fmt.Sprint("client-x", i)})
+		lines = append(lines, fmt.Sprintf("x%d/vm%[1]d/suspended", i))
+	}
+	b.cron(lines...)
+	if stoppedByLimit(b.f.View()) == "" {
+		b.t.Fatal("the report was not stopped")
+	}
+}
+
+func TestADebtThatTheLimitHasStoppedKeepsAnAccountBlocked(t *testing.T) {
+	b := newShop(t)
+	b.setOwners = true
+	b.f.ApplyAsStaff(fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Reason: fsm.ReasonUnpaid})
+	b.cron(lineOfAnn("1", "a", "suspended"), lineOfAnn("2", "b", "active"))
+	b.stopDebt(lineOfAnn("1", "a", "suspended"), lineOfAnn("2", "b", "suspended"))
+	b.later(time.Second)
+	b.report(b.now, false, lineOfAnn("1", "a", "active"))
+	b.expectPayer("with a stopped debt", true, false)
+	b.later(time.Second)
+	b.report(b.now, false, lineOfAnn("2", "b", "active"))
+	b.expectPayer("without a debt", false, false)
+}
+
+func TestADebtorWhomTheLimitHasStoppedCanPay(t *testing.T) {
+	for _, known := range []bool{true, false} {
+		for _, complete := range []bool{true, false} {
+			b := newShop(t)
+			b.f.ApplyAsStaff(fsm.AddBlock{Target: fsm.Target{VM: "a"}, Reason: fsm.ReasonUnpaid})
+			if known {
+				b.cron("1/a/active")
+			}
+			b.stopDebt("1/a/suspended")
+			b.expectPayer("in debt", true, false)
+			b.later(time.Second)
+			b.report(b.now, complete, "1/a/active")
+			b.expectPayer("after the payment", false, false)
+		}
+	}
+}
+
+func TestReportsOfAPersonOutweighAPaymentOnlyIfTheyAreRegular(t *testing.T) {
+	for runs, stays := range map[int]bool{1: false, 2: false, 3: true} {
+		b := newShop(t)
+		for range runs {
+			b.later(time.Hour)
+			b.reportAsRoot(lineOfAnn("1", "a", "suspended"))
+		}
+		for _, state := range []string{"suspended", "active"} {
+			b.later(time.Second)
+			b.report(b.now, false, lineOfAnn("1", "a", state))
+		}
+		b.expectPayer(fmt.Sprint("after ", runs, " reports of root"), stays, false)
+	}
+}
+
+func TestADebtThatAPersonReportsExplainsAnAccountsBlock(t *testing.T) {
+	b := newShop(t)
+	b.f.Apply(fsm.DeclareVM{ID: "a", Owner: "ann"})
+	b.f.Apply(fsm.DeclareVM{ID: "b", Owner: "ann"})
+	b.f.ApplyAsStaff(fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Reason: fsm.ReasonUnpaid})
+	b.reportAsRoot(lineOfAnn("1", "a", "suspended"), lineOfAnn("2", "b", "active"))
+	b.expectPayer("with one debt", true, false)
+}
+
+// BenchmarkPayments has all debtors pay at once, whom both staff and billing have blocked.
+func BenchmarkPayments(b *testing.B) {
+	for _, count := range []int{2_000, 8_000} {
+		b.Run(fmt.Sprint(count), func(b *testing.B) {
+			shop := newShop(b)
+			var lines []string
+			for i := range count {
+				vm := fmt.Sprint("vm", i)
+				shop.create(vm)
+				shop.f.ApplyAsStaff(fsm.AddBlock{Target: fsm.Target{VM: vm}, Reason: fsm.ReasonUnpaid})
+				lines = append(lines, fmt.Sprintf(`{"id":"%d","vm":%q,"state":"suspended"}`, i, vm))
+			}
+			shop.cron(lines...)
+			shop.later(time.Second)
+			body := strings.ReplaceAll(strings.Join(lines, "\n"), "suspended", "active")
+			query := "?by=id&complete=true&dry_run=true&queried_at=" + shop.now.UTC().Format(time.RFC3339Nano)
+			for b.Loop() {
+				shop.want(http.StatusOK, fmt.Sprint(`"lifted":`, 2*count), http.MethodPost, servicesPath+query, "shop-token", body)
+			}
+		})
 	}
 }

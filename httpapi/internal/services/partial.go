@@ -101,5 +101,11 @@ func (p *planner) isCallersBlock(b *fsm.Block) bool {
 	if p.FindsBlocks {
 		return slices.Contains(p.State.BlocksOn(b.Target.VM), b)
 	}
-	return slices.Contains(p.Blocks, b)
+	if p.callersBlocks == nil {
+		p.callersBlocks = make(map[*fsm.Block]bool, len(p.Blocks))
+		for _, own := range p.Blocks {
+			p.callersBlocks[own] = true
+		}
+	}
+	return p.callersBlocks[b]
 }

@@ -3,6 +3,7 @@ package services
 import (
 	"cmp"
 	"slices"
+	"sync"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/causes"
@@ -14,32 +15,37 @@ import (
 
 // decidePayments lifts the blocks for unpaid that no report would lift otherwise, for the services that this report shows as paid.
 func (p *planner) decidePayments() {
-	var payments []*service
-	reported := map[string]*service{} // by the id of the object
-	for _, s := range p.services {
-		if !s.current {
-			continue
-		}
-		reported[p.State.ServiceKey(s.ID)] = s
-		if s.State == syncstate.Active && s.stored.State == syncstate.Suspended {
-			payments = append(payments, s)
-		}
-	}
-	lifted := map[*fsm.Block]bool{}
-	for _, s := range payments {
+	known := sync.OnceValue(p.knownDebts)
+	freed, lifted := map[fsm.Target]bool{}, map[*fsm.Block]bool{} // freed has all targets that are decided
+	for _, s := range p.payments() {
 		for _, t := range p.paidTargets(s) {
-			blocks := p.abandonedBlocks(t)
-			if len(blocks) == 0 || p.hasDebt(t, reported) {
-				continue
-			}
-			s.freesCustomer = true
-			for _, b := range blocks {
-				if !lifted[b] {
-					lifted[b], p.plan.Lift = true, append(p.plan.Lift, b)
+			if _, decided := freed[t]; !decided {
+				blocks := p.abandonedBlocks(t)
+				freed[t] = len(blocks) > 0 && !p.hasDebt(t, known())
+				for _, b := range blocks {
+					if freed[t] && !lifted[b] {
+						lifted[b], p.plan.Lift = true, append(p.plan.Lift, b)
+					}
 				}
 			}
+			s.freesCustomer = s.freesCustomer || freed[t]
 		}
 	}
+}
+
+// payments returns the services that were suspended, and that the report has as active. A suspension that the hourly limit has stopped
+// counts too.
+func (p *planner) payments() (paid []*service) {
+	stopped := map[string]bool{}
+	for _, d := range p.State.Debtors(p.Now) {
+		stopped[d.Service] = true
+	}
+	for _, s := range p.services {
+		if s.current && s.State == syncstate.Active && (s.stored.State == syncstate.Suspended || stopped[s.ID]) {
+			paid = append(paid, s)
+		}
+	}
+	return paid
 }
 
 // paidTargets returns the VM and the account for which a service pays. Billing knows nothing about the bills for an account's apps.
@@ -86,20 +92,56 @@ func (p *planner) isLookedAfter(b *fsm.Block) bool {
 	if run.ReplacedBy != "" {
 		run = syncstate.ReadRun(p.View, run.ReplacedBy, b.Reason)
 	}
+	if b.Target.VM == "" && run.Actor == p.State.Actor { // it is from a list of the caller, whose reports decide only blocks on VMs
+		return false
+	}
 	return run.StillReports(p.View, p.Now)
 }
 
-// hasDebt reports whether a service of a VM or an account is still suspended, here or in another system that reports.
-func (p *planner) hasDebt(t fsm.Target, reported map[string]*service) bool {
-	for _, s := range reported {
-		hasVM := s.vm != nil && (s.vm.ID == t.VM || t.Account != "" && s.Client == "" && s.vm.Owner == t.Account)
-		if s.State == syncstate.Suspended && (hasVM && s.counts() || t.Account != "" && s.Client == t.Account) {
-			return true
+// debts has what the stored services don't say about debts.
+type debts struct {
+	reported map[string]bool     // the services whose state the report replaces, by the id of the object
+	owing    map[fsm.Target]bool // by the report, or by a suspension that the hourly limit has stopped
+}
+
+func (p *planner) knownDebts() debts {
+	known := debts{reported: map[string]bool{}, owing: map[fsm.Target]bool{}}
+	for _, s := range p.services {
+		if !s.current {
+			continue
 		}
+		known.reported[p.State.ServiceKey(s.ID)] = true
+		if s.State != syncstate.Suspended {
+			continue
+		}
+		account := s.Client
+		if s.vm != nil && s.counts() {
+			known.owing[fsm.Target{VM: s.vm.ID}], account = true, cmp.Or(account, s.vm.Owner)
+		}
+		if account != "" {
+			known.owing[fsm.Target{Account: account}] = true
+		}
+	}
+	for run, d := range syncstate.StoppedDebts(p.View, p.Now) {
+		counts := run.StillReports(p.View, p.Now)
+		if run.Actor == p.State.Actor { // a complete report replaces all of these
+			counts = !p.report.Complete && !known.reported[p.State.ServiceKey(d.Service)]
+		}
+		for _, t := range d.Owing() {
+			known.owing[t] = known.owing[t] || counts
+		}
+	}
+	return known
+}
+
+// hasDebt reports whether a service of a VM or an account is still suspended, here or in another system that reports.
+func (p *planner) hasDebt(t fsm.Target, known debts) bool {
+	if known.owing[t] {
+		return true
 	}
 	vm, _ := p.View.VM(t.VM)
 	for o, s := range syncstate.Debts(p.View, t) {
-		if reported[o.ID] != nil || vm != nil && ownedByOther(vm, s.Client) {
+		if known.reported[o.ID] || vm != nil && ownedByOther(vm, s.Client) {
 			continue
 		}
 		if run := syncstate.RunOf(p.View, o); run.Actor == p.State.Actor || run.StillReports(p.View, p.Now) {

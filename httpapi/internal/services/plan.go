@@ -118,8 +118,9 @@ type planner struct {
 	plan     Plan
 	needsAll bool // the selected services are not enough for the plan
 
-	offByAddress map[string][]*fsm.VM // see lastHolders
-	addressCheck *syncstate.AddressCheck
+	offByAddress  map[string][]*fsm.VM // see lastHolders
+	addressCheck  *syncstate.AddressCheck
+	callersBlocks map[*fsm.Block]bool // see isCallersBlock
 }
 
 // Reconcile compares a report with the fleet.

@@ -64,14 +64,20 @@ func (s *Schedule) gaps() (gaps []time.Duration) {
 // KeepsSchedule reports whether the sync has shown a rhythm, and has not missed a run yet. Two similar gaps in a row are enough, because
 // it is safer to take runs by hand for a cron job than the reverse.
 func (r *Run) KeepsSchedule(now time.Time) bool {
+	longestPause, regular := r.Schedule.rhythm()
+	return regular && now.Sub(r.LastRun()) <= longestPause
+}
+
+// rhythm reports whether the recorded runs have two similar gaps in a row, and how long the sync may then pause.
+func (s *Schedule) rhythm() (longestPause time.Duration, regular bool) {
 	const randomDelay = 10 // timers may delay a run by up to this part of their interval
-	gaps := r.Schedule.gaps()
+	gaps := s.gaps()
 	for i := 1; i < len(gaps); i++ {
 		if jitter := max(maxJitter, gaps[i]/randomDelay); (gaps[i] - gaps[i-1]).Abs() <= jitter {
-			return now.Sub(r.LastRun()) <= slices.Max(gaps)+jitter
+			return slices.Max(gaps) + jitter, true
 		}
 	}
-	return false
+	return 0, false
 }
 
 // Expect marks a sync as regular before its runs show that.
