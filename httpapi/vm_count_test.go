@@ -6,8 +6,10 @@ import (
 	"net/http"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/internal/blocks"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -114,5 +116,57 @@ func TestTheFiltersOfABulkRequestDoNotShutEachOtherOut(t *testing.T) {
 	}
 	if answer := send(`{"lift":{"id":"b1"}}` + "\n" + keepOut); strings.Contains(answer, "problem") {
 		t.Fatal(answer)
+	}
+}
+
+func TestARetryCountsTheVMsAsItsFirstAttemptDid(t *testing.T) {
+	for _, lift := range []string{
+		`{"lift":{"id":"b%d"}}`,
+		`{"lift":{"target":{"vm":"vm%d"},"reason":"abuse"}}`,
+		`{"lift":{"target":{"vm":"vm%d"},"reason":"abuse","note":"replaced"}}`,
+	} {
+		f := newFleet(t)
+		var lifts, adds string
+		for i := 1; i <= 3; i++ {
+			f.RunVM(fmt.Sprint("vm", i), fmt.Sprint("name", i), "n1", fmt.Sprint("203.0.113.", i))
+			f.Apply(fsm.AddBlock{Target: fsm.Target{VM: fmt.Sprint("vm", i)}, Reason: fsm.ReasonAbuse})
+			lifts, adds = lifts+fmt.Sprintf(lift+"\n", i), adds+fmt.Sprintf(`{"target":{"vm":"vm%d"}}`+"\n", i)
+		}
+		f.Apply(fsm.PutSettings{Settings: fsm.Settings{MaxVMs: 2, MaxAddresses: 1000}})
+		s, body := newServer(t, f), lifts+prefixes(blocks.ChunkOps)+adds
+		f.Set(func() {
+			f.FailWith = func(c fsm.Command) error { return map[string]error{"k#1": fsm.ErrUnavailable}[c.Key] }
+		})
+		got, _ := bulk(t, s, "", body, 200, "Idempotency-Key", "k")
+		if last := codes(got[len(got)-1:]); last != "no_quorum" {
+			t.Fatalf("%s: at first %s", lift, last)
+		}
+		f.Set(func() { f.FailWith = nil })
+		if got, _ = bulk(t, s, "", body, 200, "Idempotency-Key", "k"); codes(got[len(got)-1:]) != "201" {
+			t.Errorf("%s: then %+v", lift, got[len(got)-1].Problem)
+		}
+	}
+}
+
+func TestARefusalAsksForANewKeyIfItsLiftsApply(t *testing.T) {
+	f := newFleet(t)
+	var adds string
+	for i := 1; i <= 3; i++ {
+		f.RunVM(fmt.Sprint("vm", i), fmt.Sprint("name", i), "n1", fmt.Sprint("203.0.113.", i))
+		adds += fmt.Sprintf(`{"target":{"vm":"vm%d"}}`+"\n", i)
+	}
+	f.Apply(fsm.PutSettings{Settings: fsm.Settings{MaxVMs: 2, MaxAddresses: 1000}})
+	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm1"}, StartsAt: time.Now().Add(time.Hour)}) // covers nothing, so a retry is refused too
+	s := newServer(t, f)
+	const lift = `{"lift":{"id":"b1"}}` + "\n"
+	for _, c := range []struct {
+		query, body string
+		asks        bool
+	}{{"", adds, false}, {"?atomic=true", adds + lift, false}, {"", adds + lift, true}, {"", adds + lift, true}} {
+		q := request{method: "POST", path: "/v1/blocks/bulk" + c.query, body: c.body, header: map[string]string{"Idempotency-Key": "k"}}
+		answer := textOfAnswer(t, s.do(t, q))
+		if !strings.Contains(answer, "give force") || strings.Contains(answer, "new Idempotency-Key") != c.asks {
+			t.Errorf("%+v: %s", c, answer)
+		}
 	}
 }

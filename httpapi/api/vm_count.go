@@ -13,14 +13,26 @@ type VMCount struct {
 	before, after *fsm.View
 	limit         uint64
 	vms           map[string]bool
-	ofList        map[string][]*fsm.VM // because a request may have thousands of blocks on one list
+	ofList        map[string][]*fsm.VM        // because a request may have thousands of blocks on one list
+	lifted        map[fsm.Target][]*fsm.Block // see Repeats
 }
 
 // NewVMCount returns an empty count. before has the earlier blocks, and after says which VMs a target has.
 func NewVMCount(c *Caller, before, after *fsm.View) *VMCount {
 	return &VMCount{
 		isAdmin: Allows(c.Scope, fsm.ScopeAdmin), before: before, after: after, limit: after.Settings().MaxVMs,
-		vms: map[string]bool{}, ofList: map[string][]*fsm.VM{},
+		vms: map[string]bool{}, ofList: map[string][]*fsm.VM{}, lifted: map[fsm.Target][]*fsm.Block{},
+	}
+}
+
+// Repeats says that the request is a retry, and that an earlier attempt had this result. The blocks that it has lifted then count as
+// active, as they did for that attempt.
+func (c *VMCount) Repeats(earlier fsm.Result) {
+	if b := earlier.Block; b != nil && earlier.Err == nil && b.State.Over() && !b.StartsAt.After(b.LiftedAt) {
+		c.lifted[b.Target] = append(c.lifted[b.Target], b)
+	}
+	for _, item := range earlier.Items {
+		c.Repeats(item)
 	}
 }
 
@@ -73,9 +85,13 @@ func (c *VMCount) isCovered(vm *fsm.VM, add *fsm.AddBlock) bool {
 	if add.Target.VM == "" && !slices.Contains(targets, add.Target) {
 		targets = append(targets, add.Target)
 	}
+	covers := func(b *fsm.Block) bool { return b.Covers(&add.Terms) && !b.Excepts(own) }
 	for _, t := range targets {
+		if slices.ContainsFunc(c.lifted[t], covers) {
+			return true
+		}
 		for b := range c.before.ActiveOn(t) {
-			if b.Covers(&add.Terms) && !b.Excepts(own) {
+			if covers(b) {
 				return true
 			}
 		}

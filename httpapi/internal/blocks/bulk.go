@@ -143,12 +143,17 @@ func (s *Resource) bulk(ctx context.Context, w http.ResponseWriter, r *http.Requ
 		api.WriteError(w, p)
 		return
 	}
+	view := s.Opts.Backend.View()
+	earlier := s.earlierResults(ctx, view, in.Key)
 	reader := bulkReader{
 		lines: bufio.NewReaderSize(&body.text, MaxBulkLine), decode: d, caller: api.CallerOf(ctx), find: s.Finder(ctx),
-		mistakes: s.bulkCheck(ctx, in.Key),
+		mistakes: s.NewMistakeCheck(ctx, view),
+	}
+	for _, result := range earlier {
+		reader.mistakes.Repeats(result)
 	}
 	if !in.Force {
-		reader.checkVMLimit(s.Opts.Backend.View(), &body.text)
+		reader.checkVMLimit(view, in, &body.text, earlier)
 	}
 	if err := b.read(&reader); err != nil {
 		api.WriteError(w, err)
@@ -165,16 +170,14 @@ func (s *Resource) bulk(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	_, _ = io.Copy(w, s2.NewReader(&answer, s2.ReaderMaxBlockSize(answerBlockBytes)))
 }
 
-// bulkCheck returns the check for the elements of a request. A retry must refuse the same ones as the first attempt, or its chunks differ.
-func (s *Resource) bulkCheck(ctx context.Context, key string) *api.MistakeCheck {
-	v, actor := s.Opts.Backend.View(), api.CallerOf(ctx).Actor
-	check := s.NewMistakeCheck(ctx, v)
-	if key != "" {
+// earlierResults returns what earlier attempts with a key have done. A retry must refuse the same elements, or its chunks differ.
+func (s *Resource) earlierResults(ctx context.Context, v *fsm.View, key string) (results []fsm.Result) {
+	if actor := api.CallerOf(ctx).Actor; key != "" {
 		for _, earlier := range v.RememberedUnder(actor, api.PresentKey(v, s.Clock(), actor, key, "#0")+"#") {
-			check.Repeats(earlier)
+			results = append(results, earlier)
 		}
 	}
-	return check
+	return results
 }
 
 // bulkRun is one bulk request.

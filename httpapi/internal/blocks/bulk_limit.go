@@ -11,15 +11,23 @@ import (
 )
 
 // checkVMLimit reads a copy of the body before anything is committed. If its blocks together exceed the limit of VMs, the reader then
-// refuses all elements except lifts.
-func (r *bulkReader) checkVMLimit(v *fsm.View, body *parts) {
+// refuses all elements except lifts. earlier has the results of earlier attempts.
+func (r *bulkReader) checkVMLimit(v *fsm.View, in *bulkInput, body *parts, earlier []fsm.Result) {
 	if uint64(v.CountVMs()) <= v.Settings().MaxVMs { //nolint:gosec // a count is not negative
 		return
 	}
 	count := api.NewVMCount(r.caller, v, v)
+	for _, result := range earlier {
+		count.Repeats(result)
+	}
+	hasLifts := false
 	copied := bulkReader{lines: bufio.NewReaderSize(body.clone(), MaxBulkLine)}
 	for line, long, found := copied.readLine(); found; line, long, found = copied.readLine() {
-		if line = text.TrimBytes(line); long || !count.Matters(targetOfLine(line)) {
+		if line = text.TrimBytes(line); long {
+			continue
+		}
+		target, lifts := skimLine(line)
+		if hasLifts = hasLifts || lifts; !count.Matters(target) {
 			continue
 		}
 		e := r.decode.element(r.caller, line)
@@ -28,25 +36,30 @@ func (r *bulkReader) checkVMLimit(v *fsm.View, body *parts) {
 		}
 	}
 	r.overLimit, r.laterOverLimit = count.Refusals()
+	if r.overLimit != nil && hasLifts && in.Key != "" && !in.Atomic && !in.DryRun {
+		r.overLimit.Detail += ". The lifts apply, so the next request needs a new Idempotency-Key"
+	}
 }
 
-// targetOfLine returns the target of a line that adds a block. It is much faster than the validation, which lines without VMs don't need.
-func targetOfLine(line []byte) fsm.Target {
+// skimLine returns the target of a line that adds a block, and whether the line is a lift. It is much faster than the validation, which
+// lines without VMs don't need.
+func skimLine(line []byte) (_ fsm.Target, lifts bool) {
 	type request struct {
 		Target wire.Target `json:"target"`
 	}
 	var in struct {
 		request
-		Add *request `json:"add"`
+		Add  *request  `json:"add"`
+		Lift *struct{} `json:"lift"`
 	}
 	_ = json.Unmarshal(line, &in) // an invalid line is refused later
 	if in.Add != nil {
 		in.request = *in.Add
 	}
 	if t, p := api.ParseTarget("body.target", in.Target); p == nil {
-		return t
+		return t, false
 	}
-	return fsm.Target{AllVMs: true} // which names no VM
+	return fsm.Target{AllVMs: true}, in.Lift != nil // which names no VM
 }
 
 // limitRefusal returns the problem of an element in a request that exceeds the limit of VMs.
