@@ -1,6 +1,7 @@
 package successor
 
 import (
+	"cmp"
 	"net/netip"
 	"slices"
 
@@ -9,18 +10,69 @@ import (
 )
 
 // A VM that has nothing but its number in common with the earlier one is treated like a VM with a new id: it starts without the earlier
-// VM's blocks and settings, and staff are asked whether it should get them.
+// VM's blocks and settings, and staff are asked whether it should get them. It keeps only copies of the legal blocks.
 
 // isOtherMachine reports whether that holds for a VM with a Predecessor.
 func (p *planner) isOtherMachine(vm *fsm.VM) bool {
 	earlier, blocks := vm.Predecessor, inheritedBlocks(p.view, vm)
+	f, recorded := kindFormer.Get(p.view, vm.ID)
 	switch {
 	case len(blocks) == 0 && !retention.ReplacedQuickly(earlier): // answerReuse archives the earlier VM without a question
 		return false
-	case slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return b.Reason == fsm.ReasonLegal }):
+	case slices.ContainsFunc(blocks, isLegal) && recorded && f.State != stateAlone: // no question would end the copies; see separate
+		return false
+	case slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return isLegal(b) && !p.canKeep(b, vm) }):
 		return false
 	}
 	return hasOtherIdentity(vm) && !claimsOn(p.view, vm).served && !p.hasEarlierAddress(vm)
+}
+
+func isLegal(b *fsm.Block) bool { return b.Reason == fsm.ReasonLegal }
+
+// canKeep reports whether a VM can keep an inherited block as a copy. A block on an account or an address is not copied.
+func (p *planner) canKeep(b *fsm.Block, vm *fsm.VM) bool {
+	if b.Target.VM == "" {
+		return false
+	}
+	if p.copyOn(vm, b) != nil {
+		return true
+	}
+	res, _ := p.view.Try(fsm.Command{Actor: b.Actor, Time: p.now, Op: p.keptCopy(b, vm)})
+	return res.Err == nil
+}
+
+// keptCopy returns the op for a copy of an inherited block. The copy stays with the VM when the original moves to the archive.
+func (p *planner) keptCopy(b *fsm.Block, vm *fsm.VM) fsm.AddBlock {
+	op := copied(b, vm.ID, p.now)
+	op.Replaces = ""
+	return op
+}
+
+// copyOn returns a VM's own open copy of a legal block, nil if it has none.
+func (p *planner) copyOn(vm *fsm.VM, b *fsm.Block) *fsm.Block {
+	for other := range p.view.OpenOn(fsm.Target{VM: vm.ID}) {
+		inherited := vm.Predecessor != nil && isUpTo(other, vm.Predecessor.LastBlock)
+		if isLegal(b) && !inherited && other.Original == cmp.Or(b.Original, b.ID) {
+			return other
+		}
+	}
+	return nil
+}
+
+// liftKeptCopies returns the ops that lift the copies that separate has made, once the new VM is known to be another customer's.
+func (p *planner) liftKeptCopies(earlier, vm *fsm.VM, f former) (ops []fsm.Op) {
+	if earlier.OriginalID == "" || !isThere(vm) {
+		return nil
+	}
+	if f.State != stateDeclined && (f.State != stateAsked || !otherCustomer(p.view, earlier, vm)) {
+		return nil
+	}
+	for b := range p.view.OpenOn(fsm.Target{VM: earlier.ID}) {
+		if kept := p.copyOn(vm, b); kept != nil && !slices.Contains(f.Blocks, b.ID) {
+			ops = append(ops, fsm.LiftBlock{ID: kept.ID, IfRevision: kept.Revision})
+		}
+	}
+	return ops
 }
 
 // hasOtherIdentity compares the name, UUID and MAC addresses of a VM with its predecessor's. What is not known may be the same.
@@ -51,8 +103,15 @@ func (p *planner) hasEarlierAddress(vm *fsm.VM) bool {
 	})
 }
 
-// separate returns the step that archives the predecessor of a VM, and opens the question about it.
+// separate returns the step that archives the predecessor of a VM, and opens the question about it. Steps that copy the legal blocks
+// come first, so that these apply without a gap.
 func (p *planner) separate(vm *fsm.VM) step {
+	for _, b := range inheritedBlocks(p.view, vm) {
+		if isLegal(b) && p.copyOn(vm, b) == nil {
+			unchanged := fsm.PatchBlock{ID: b.ID, IfRevision: b.Revision}
+			return step{actor: b.Actor, ops: []fsm.Op{unchanged, p.keptCopy(b, vm)}}
+		}
+	}
 	ops := []fsm.Op{decideReuse(vm, stateDeclined)}
 	o, recorded := kindFormer.Object(p.view, vm.ID)
 	f, _ := kindFormer.Decode(o)

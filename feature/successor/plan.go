@@ -86,6 +86,11 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 	heir, known := p.view.VM(f.VM)
 	there := known && isThere(heir)
 	put := func(f former) fsm.Op { return kindFormer.Put(o.ID, f, o) }
+	if known {
+		if ops := p.liftKeptCopies(gone, heir, f); len(ops) > 0 {
+			return &step{ops: ops}
+		}
+	}
 	switch settled, passed := p.passedOn(gone, f); {
 	case known && heir.Life > o.Revision: // another customer has got the successor's id
 		if f.State == stateFollowed || f.State == stateDeclined {
@@ -133,6 +138,9 @@ func (p *planner) next(o *fsm.Object, f former) *step {
 	lacks := p.missing(gone, heir)
 	for _, b := range lacks.blocks {
 		if slices.Contains(f.Blocks, b.ID) || f.Service != "" && b.Actor == f.By && b.Reason == fsm.ReasonUnpaid { // billing blocks anew
+			continue
+		}
+		if gone.OriginalID != "" && p.copyOn(heir, b) != nil { // see separate
 			continue
 		}
 		done := f
