@@ -547,6 +547,7 @@ export interface components {
             /** @enum {string} */
             direction: "both" | "in" | "out";
             ends_at?: string;
+            ends_on_resale?: boolean;
             except_from?: components["schemas"]["Peers"];
             exceptions?: components["schemas"]["BlockException"][];
             forced?: boolean;

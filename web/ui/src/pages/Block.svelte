@@ -31,6 +31,7 @@
   import { resume } from '../lib/undo';
   import { who } from '../lib/who';
   import type { Block } from '../lib/types';
+  import { resaleTexts } from '../texts/resale';
   let { id }: { id: string } = $props();
   const renews = watchRenewals();
   // Counters change without an event.
@@ -68,6 +69,7 @@
           <dt>{t().vms.id}</dt><dd class="mono">{b.id}</dd>
           <dt>{t().blocks.target}</dt><dd><TargetName target={b.target} name={b.vm_name} label={b.target_label} gone={b.target_gone} /></dd>
           {#if b.holder}<dt>{t().block.holder}</dt><dd data-holder><TargetName target={b.holder} /></dd>{/if}
+          {#if b.ends_on_resale && open}<dt>{resaleTexts().term}</dt><dd data-resale>{resaleTexts().when}</dd>{/if}
           <dt>{t().blocks.kind}</dt><dd>{typeOf(b)} <span class="mono"><Name text={does(b)} max={400} /></span> · {directionOf(b)}</dd>
           {#if senders}<dt>{filterTexts().senders}</dt><dd class="mono" data-senders>{#each senders as sender (sender)}<div><Unbroken text={sender} /></div>{/each}</dd>{/if}
           <dt>{t().blocks.reason}</dt><dd><Name text={t().reasons[b.reason] ?? b.reason} /></dd>

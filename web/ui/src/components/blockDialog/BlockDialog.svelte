@@ -152,7 +152,7 @@
   const missing = $derived(typed.start.problem || typed.end.problem || t().block.incomplete);
   const blocked = $derived(!complete ? missing : refused ? plain(refusal(refused)) : '');
 
-  const whileHeld = $derived(f.whileHeld ?? (pasted ? [...trials.values()].some((r) => r.block?.holder) : !!preview?.would.block?.holder));
+  const whileHeld = $derived(f.whileHeld ?? (pasted ? [...trials.values()] : [preview?.would]).some((r) => r?.block?.holder ?? r?.block?.ends_on_resale));
   const offersWhileHeld = $derived(pasted ? [...trials.values()].some((r) => r.impact?.holder) : !!preview?.impact?.holder);
   /** Adds while_held, if it was chosen, for the addresses that one customer has. It asks the node if the preview is not ready. */
   async function withHolders(requests: BlockRequest[]): Promise<BlockRequest[]> {

@@ -20,7 +20,7 @@
     ui.openBlock(b.target, nameOf(b), {
       kind: b.kind, direction: b.direction, reason: b.reason, note: b.note ?? '', ports: (b.ports ?? []).map(portText).join(', '), redirectTo: b.redirect_to ?? '', end: length,
       publicNote: b.public_note ?? '', mailCustomer: b.mail_customer ?? '', publicOnly: !!b.public_only, newOnly: !!b.new_only, ...ratesOf(b),
-      whileHeld: b.target.prefix ? !!b.holder : null,
+      whileHeld: b.target.prefix && !b.ends_on_resale ? !!b.holder : null,
     });
   }
 </script>
