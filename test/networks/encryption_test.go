@@ -150,7 +150,7 @@ func (s *site) followFirewallAdvice(t *testing.T, node string) {
 	in(t, s.ns(node), "nft", `add table inet hoster { chain in { type filter hook input priority 0; policy drop; `+
 		`iifname { "lo", "br0", "wg0" } accept; }; }`)
 	s.launchAgent(t, node)
-	if err := s.AwaitAnswer(t.Context(), node); err != nil {
+	if err := s.AwaitReady(t.Context()); err != nil { // until it has the state, the node knows no token
 		t.Fatal(err)
 	}
 	s.awaitProblem(t, node, "insert '"+rule+"' into its input chain; VMs that move between it and another subnet get no tunnel", true)
