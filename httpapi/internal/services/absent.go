@@ -125,6 +125,31 @@ func (p *planner) owesForOffVM(s *service, newer *fsm.VM) bool {
 	return !slices.ContainsFunc(newer.MACs(), func(mac fsm.MAC) bool { return slices.Contains(own.MACs(), mac) })
 }
 
+// offReinstallation returns a debtor's likely reinstallation that was powered off before the service could follow it, or nil.
+func (p *planner) offReinstallation(s *service) *fsm.VM {
+	if s.State != syncstate.Suspended {
+		return nil
+	}
+	named := withoutEarlierHolders(p.candidates(s.Name, s.Client))
+	if len(named) != 1 {
+		return nil
+	}
+	vm := named[0]
+	if vm.ID == s.VM || vm == s.vm || !p.mayBeOff(vm) || ownedByOther(vm, s.Client) || p.needsOwner(s, s.Name, vm) || p.rival(s, vm) != nil {
+		return nil
+	}
+	if s.vm != nil && !vm.AppearedAt.After(s.vm.GoneAt) { // it has replaced nothing
+		return nil
+	}
+	for range syncstate.BoundTo(p.View, vm) {
+		return nil
+	}
+	if _, plausible := p.mayBeReinstall(s, vm); !plausible {
+		return nil
+	}
+	return vm
+}
+
 // findUnseen lists the UUIDs that debtors name and the fleet does not know. Such a VM may have been off since before its node joined.
 func (p *planner) findUnseen() {
 	listed, room := map[string]bool{}, sync.OnceValue(p.roomForUnseen)

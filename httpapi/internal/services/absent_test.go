@@ -64,6 +64,30 @@ func TestADebtorWhoseVMIsOff(t *testing.T) {
 	}
 }
 
+func TestAReinstallationThatIsOffAtTheSuspension(t *testing.T) {
+	for by, name := range map[string]string{"name": "web", "address": "192.0.2.1"} {
+		t.Run(by, func(t *testing.T) {
+			const own, next = domainA + " web 192.0.2.1", domainB + " web 192.0.2.1"
+			pays, owes := line("1 ann", name, "active"), line("1 ann", name, "suspended")
+			deleted := steps(create(own), cron(pays), remove(domainA))
+			off, blocked := steps(deleted, create(next), remove(domainB)), wantBlocked(domainB)
+			rule(t, "gets the block, and the service once it runs", off, event(owes), blocked, wantMatch("1", "uncertain "+domainB),
+				wait(2*time.Hour), cron(owes), blocked, returns(next), cron(owes), blocked, wantMatch("1", "bound "+domainB))
+			rule(t, "also if it stops after the suspension", deleted, create(next), event(owes), remove(domainB), cron(owes), blocked,
+				wait(2*time.Hour), returns(next), cron(owes), wantMatch("1", "bound "+domainB))
+			rule(t, "loses it by paying", off, event(owes), event(pays), wantNoBlock)
+			rule(t, "not if it has come after an hour",
+				deleted, wait(2*time.Hour), create(next), remove(domainB), event(owes), wantBlocked(domainA))
+			rule(t, "not if it has come after the suspension",
+				deleted, event(owes), create(next), remove(domainB), cron(owes), wantBlocked(domainA))
+			rule(t, "not if it is another account's",
+				deleted, create(next), setOwner(domainB, "bob"), remove(domainB), event(owes), wantMatch("1", "gone "+domainA))
+			rule(t, "not if it has had another service", ownersOff, deleted, create(next), event(line("2 bob", domainB, "active")),
+				event(line("2 bob", domainB, "ended")), remove(domainB), event(owes), wantBlocked(domainA))
+		})
+	}
+}
+
 func TestWhichGoneVMsMayBeOff(t *testing.T) {
 	suspendGone := func(id string, meanwhile ...step) step {
 		return steps(create(id), cron(line("1 ann", id, "active")), remove(id), steps(meanwhile...), event(line("1 ann", id, "suspended")))

@@ -15,6 +15,7 @@ func (p *planner) bind() {
 	var orphans []*service
 	prefixes := siblingPrefixes(p.View, p.report.AssumedPrefix)
 	for _, s := range p.services {
+		p.bindMissedClaim(s)
 		vm := p.boundVM(s)
 		switch {
 		case s.current && p.namesNewVM(s) && len(prefixes) > 1:

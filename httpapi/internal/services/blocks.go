@@ -93,7 +93,8 @@ func (p *planner) findReferences() references {
 		if p.awaitsDeletedID(s) {
 			vms = append(vms, s.Name)
 		}
-		if s.Match == syncstate.Uncertain && s.stored.State == syncstate.Suspended && s.State == syncstate.Active {
+		uncertain := s.Match == syncstate.Uncertain || s.stored.Match == syncstate.Uncertain && s.Match == syncstate.Gone
+		if uncertain && s.stored.State == syncstate.Suspended && s.State == syncstate.Active {
 			for _, vm := range p.find(s.Name) { // the payment lifts a provisional block, also on a VM with another id
 				vms = append(vms, vm.ID)
 			}

@@ -40,6 +40,9 @@ func (p *planner) rebind(s *service) {
 		s.fail(syncstate.Unmatched, "%s", p.NotFound(s.Name))
 	case len(named) == 0:
 		s.Match = syncstate.Gone
+		if off := p.offReinstallation(s); off != nil {
+			p.awaitClaims(s, off)
+		}
 	case len(named) > 1:
 		s.fail(syncstate.Unmatched, "%q can mean %d VMs", s.Name, len(named))
 	case p.rival(s, named[0]) != nil, ownedByOther(named[0], s.Client):

@@ -56,6 +56,27 @@ func (p *planner) countUnreported(s *service, vm *fsm.VM) {
 // isFresh reports whether an order may still mean the next VM with its id, which the hypervisor has not listed yet.
 func (p *planner) isFresh(s *service) bool { return p.Now.Sub(s.LostAt) < retention.ClaimTime }
 
+// bindMissedClaim binds an order to the deleted VM on which it had a claim. A frequent cron job would have done that in the VM's life.
+// Otherwise the order would pass for that of the next customer, and a reinstallation would end the machine's blocks.
+func (p *planner) bindMissedClaim(s *service) {
+	if !s.current || s.State == syncstate.Ended || s.VM != "" || s.Claim != syncstate.Takeover || s.line.VM != s.Name {
+		return
+	}
+	vm, known := p.View.VM(s.Name)
+	if !known || vm.SoldAt.After(s.LostAt) || vm.IDReusedAt.After(s.LostAt) {
+		return
+	}
+	gone, next := vm.GoneAt, p.Now
+	if vm.Predecessor != nil {
+		gone, next = vm.Predecessor.GoneAt, vm.Predecessor.Since
+	} else if vm.State != fsm.VMGone || p.mayBeOff(vm) {
+		return
+	}
+	if gone.After(s.LostAt) && next.Sub(s.LostAt) >= retention.MaxInstallTime { // sooner, the order may be for the next VM
+		s.VM, s.Life = vm.ID, vm.Life
+	}
+}
+
 // namedInLifeOf reports whether an unbound service came to name a VM while that existed, or was being created.
 func (s *service) namedInLifeOf(vm *fsm.VM) bool {
 	return cmp.Or(vm.AppearedAt, vm.IDReusedAt).Sub(s.LostAt) < retention.MaxInstallTime

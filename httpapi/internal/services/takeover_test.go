@@ -52,6 +52,17 @@ func moveByBilling(id, owner string) step {
 	return apply(fsm.DeclareVM{ID: id, Owner: owner, OwnerOnly: true, ByBilling: true, SameService: true})
 }
 
+func TestAClaimOnAVMThatIsReinstalledBeforeTheNextReport(t *testing.T) {
+	report, tenMinutes := cron("1 ann pve-1 ended", "2 bob pve-1 active"), wait(10*time.Minute)
+	ordered := steps(annPays, event("1 ann pve-1 ended"), event("2 bob pve-1 active"))
+	later := steps(ordered, wait(2*time.Hour))
+	follows := steps(tenMinutes, report, wantMatch("2", "bound pve-1"), wantPreviousVM("2", "pve-1"), wantOwner("pve-1", ""))
+	rule(t, "the order follows the machine", later, recreate("pve-1"), follows)
+	rule(t, "also if a report comes between the two VMs", later, remove("pve-1"), report, create("pve-1"), follows)
+	rule(t, "within an hour, it is the next customer's order", ordered, recreate("pve-1"), report, wantPreviousVM("2", ""))
+	rule(t, "not after a sale", later, setOwner("pve-1", "eve"), recreate("pve-1"), tenMinutes, report, wantPreviousVM("2", ""))
+}
+
 func TestWhenAClaimEnds(t *testing.T) {
 	order := event("2 bob pve-1 active")
 	fresh, lasting := steps(annPays, order), steps(annPays, twice("1 ann pve-1 active", "2 bob pve-1 active"))
