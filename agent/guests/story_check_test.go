@@ -70,11 +70,19 @@ func (p *play) status(codes ...string) string {
 func (p *play) namedIn(codes ...string) bool { return strings.Contains(p.status(codes...), p.guest.ID) }
 
 // asked reports whether vm_successor has a question about the machine. Its text has room for only a few.
-func (p *play) asked() bool {
-	type question struct{ VM, State string }
+func (p *play) asked() bool { return len(p.questions()) > 0 }
+
+// askedAboutEarlierClient reports whether such a question offers the VM of a client from before this machine was ordered.
+func (p *play) askedAboutEarlierClient() bool {
+	return slices.ContainsFunc(p.questions(), func(q question) bool { return q.Owner != "" && q.Owner < p.account(p.firstClient) })
+}
+
+type question struct{ VM, State, Owner string }
+
+func (p *play) questions() []question {
 	var all struct{ Items []question }
 	p.staff("GET /v1/successors", "", &all)
-	return slices.Contains(all.Items, question{p.guest.ID, "asked"})
+	return slices.DeleteFunc(all.Items, func(q question) bool { return q.VM != p.guest.ID || q.State != "asked" })
 }
 
 // checkPremise requires the first event to have taken effect before the next one. Otherwise there is nothing that could be inherited.

@@ -52,6 +52,7 @@ type truth struct {
 	world
 	exists, off   bool
 	client, state string // of the machine's newest service
+	firstClient   string // who got the machine as the next client, or "". Clients come in alphabetical order
 	owner         string
 	ownerRemoved  bool
 	hasNewVM      bool // the panel has created a VM in this story
@@ -259,6 +260,7 @@ func (t *truth) newMachine(sameClient bool) {
 	t.ownerRemoved, t.hasNewVM = false, true
 	if !sameClient {
 		t.nextClient()
+		t.firstClient = t.client
 		clear(t.facts)
 		t.staffBlock = t.staffBlock && (t.pending || t.inDoubt())
 		return

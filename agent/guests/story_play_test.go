@@ -267,6 +267,9 @@ func (p *play) reinstall(id string, gap time.Duration) {
 	}
 	// A forgotten order looks the same when staff create a VM with its id or address. So the fleet may ask.
 	p.idle(31 * time.Minute)
+	if p.askedAboutEarlierClient() {
+		p.ask("POST /v1/successors/"+p.guest.ID+"/decline", "")
+	}
 	if p.asked() {
 		p.ask("POST /v1/successors/"+p.guest.ID+"/accept", "")
 	} else if p.namedIn("service_unbound") {

@@ -132,6 +132,11 @@ func TestStoriesThatPassAlone(t *testing.T) {
 		{"no-owners", "abuse +696h cancel own-order:new-id:vm-first +744h reinstall:new-id:20s"},
 		{"proxmox", "second-vm suspend:account-first pay"},
 		{"libvirt", "mail own-order:new-id:order-first +696h reorder"},
+		{"libvirt", "reinstall:new-id:20s +1m10s reinstall:new-id:20s +50s suspend:off +9m move"},
+		{"daily", "block-account +50s takeover +23h reinstall:same-id:59m0s"},
+		{"daily", "next-client:same-id:order-first +1m10s change-address +4m reinstall:same-id:1h1m0s +1s suspend"},
+		{"libvirt", "reinstall:new-id:20s +50s power-off +4m suspend +9m pay"},
+		{"daily", "block-account +50s takeover +4m reinstall:same-id:59m0s"},
 	} {
 		t.Run(c.world+" "+c.title, func(t *testing.T) {
 			playInOneFleet(t, worldNamed(c.world), parseStory(t, c.title))
