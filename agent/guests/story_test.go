@@ -137,6 +137,8 @@ func TestStoriesThatPassAlone(t *testing.T) {
 		{"daily", "next-client:same-id:order-first +1m10s change-address +4m reinstall:same-id:1h1m0s +1s suspend"},
 		{"libvirt", "reinstall:new-id:20s +50s power-off +4m suspend +9m pay"},
 		{"daily", "block-account +50s takeover +4m reinstall:same-id:59m0s"},
+		{"daily", "takeover:old-lapses +1h1m0s reinstall:same-id:20s"},
+		{"daily", "spent +25h takeover:old-lapses +1h1m0s reinstall:same-id:20s"},
 	} {
 		t.Run(c.world+" "+c.title, func(t *testing.T) {
 			playInOneFleet(t, worldNamed(c.world), parseStory(t, c.title))

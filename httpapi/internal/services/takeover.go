@@ -91,6 +91,9 @@ func (p *planner) claimOf(s *service, vm *fsm.VM) syncstate.Claim {
 	if s.vm == nil && vm == nil && s.VM != "" { // its VM may be in the middle of a reinstallation
 		return earlier
 	}
+	if vm == nil && s.followsUnconfirmedVM() {
+		return earlier
+	}
 	if vm == nil || !p.report.SetOwners || vm.SoldAt.After(s.LostAt) || s.vm != nil && s.vm != vm {
 		return ""
 	}
@@ -115,6 +118,11 @@ func (p *planner) claimOf(s *service, vm *fsm.VM) syncstate.Claim {
 		return ""
 	}
 	return syncstate.Takeover
+}
+
+// followsUnconfirmedVM reports whether a service has followed a reinstallation that is about to get another client as its owner again.
+func (s *service) followsUnconfirmedVM() bool {
+	return s.vm != nil && s.HadPredecessorOf(s.vm) && s.vm.ConfirmedOwner() == "" && s.vm.Owner != "" && s.vm.Owner != s.Client
 }
 
 // isNewerOrder reports whether a VM's owner has a service for it that is older than s. If the fleet has not seen s come, the ids tell:

@@ -58,6 +58,9 @@ func TestAClaimOnAVMThatIsReinstalledBeforeTheNextReport(t *testing.T) {
 	later := steps(ordered, wait(2*time.Hour))
 	follows := steps(tenMinutes, report, wantMatch("2", "bound pve-1"), wantPreviousVM("2", "pve-1"), wantOwner("pve-1", ""))
 	rule(t, "the order follows the machine", later, recreate("pve-1"), follows)
+	rule(t, "it keeps its claim, and so gets the VM",
+		later, recreate("pve-1"), follows, wantClaim("2", syncstate.Takeover), sameCustomer("pve-1"), tenMinutes, report, tenMinutes, report,
+		wantOwner("pve-1", "bob"))
 	rule(t, "also if a report comes between the two VMs", later, remove("pve-1"), report, create("pve-1"), follows)
 	rule(t, "within an hour, it is the next customer's order", ordered, recreate("pve-1"), report, wantPreviousVM("2", ""))
 	rule(t, "not after a sale", later, setOwner("pve-1", "eve"), recreate("pve-1"), tenMinutes, report, wantPreviousVM("2", ""))
