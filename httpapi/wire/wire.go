@@ -91,16 +91,16 @@ type Block struct {
 	Restriction  *Restriction   `json:"restriction,omitempty" doc:"Once the block is over: what is left on its VM, account or address"`
 	Warning      string         `json:"warning,omitempty" doc:"In responses to writes: a likely mistake of the caller, for example an account without VMs" example:"account act-1001 covers no VM now; accounts with a similar id: acct-1001"`
 	// WarningCode is for programs, which can't read Warning.
-	WarningCode  WarningCode      `json:"warning_code,omitempty" enum:"account_without_vms,target_gone,cuts_others,key_used,private_prefix,wrong_direction" doc:"The kind of the warning. account_without_vms and target_gone: no VM is cut off now. cuts_others: other VMs are cut off, too. wrong_direction: packets from the address pass. key_used: nothing was blocked, because an earlier block with the same Idempotency-Key is over"`
-	TargetGone   bool             `json:"target_gone,omitempty" doc:"The VM no longer exists: its hypervisor no longer has it, or it was forgotten"`
-	Forced       bool             `json:"forced,omitempty" doc:"For a block on a list: the list may have more addresses than the settings allow"`
-	Paused       bool             `json:"paused,omitempty" doc:"It has been in force, and is pending until it returns at starts_at"`
-	UnblockNote  string           `json:"unblock_note,omitempty" hide:"viewer" doc:"The note of the last lift or unblock"`
-	GraceUntil   time.Time        `json:"grace_until,omitzero" doc:"Until then, neither billing nor a policy can block the target again for this reason"`
-	Exceptions   []BlockException `json:"exceptions,omitempty" nullable:"false" doc:"The parts of the target that are not blocked"`
+	WarningCode WarningCode      `json:"warning_code,omitempty" enum:"account_without_vms,target_gone,cuts_others,key_used,private_prefix,wrong_direction" doc:"The kind of the warning. account_without_vms and target_gone: no VM is cut off now. cuts_others: other VMs are cut off, too. wrong_direction: packets from the address pass. key_used: nothing was blocked, because an earlier block with the same Idempotency-Key is over"`
+	TargetGone  bool             `json:"target_gone,omitempty" doc:"The VM no longer exists: its hypervisor no longer has it, or it was forgotten"`
+	Forced      bool             `json:"forced,omitempty" doc:"For a block on a list: the list may have more addresses than the settings allow"`
+	Paused      bool             `json:"paused,omitempty" doc:"It has been in force, and is pending until it returns at starts_at"`
+	UnblockNote string           `json:"unblock_note,omitempty" hide:"viewer" doc:"The note of the last lift or unblock"`
+	GraceUntil  time.Time        `json:"grace_until,omitzero" doc:"Until then, neither billing nor a policy can block the target again for this reason"`
+	Exceptions  []BlockException `json:"exceptions,omitempty" nullable:"false" doc:"The parts of the target that are not blocked"`
 	// EndsOnResale takes the place of Holder for an address that only billing knows.
-	EndsOnResale bool `json:"ends_on_resale,omitempty" doc:"It ends when billing reports that its address was sold to another client"`
-	OverriddenAt time.Time        `json:"overridden_at,omitzero" doc:"When its grace period or its exceptions last changed, or an unblock was undone"`
+	EndsOnResale bool      `json:"ends_on_resale,omitempty" doc:"It ends when billing reports that its address was sold to another client"`
+	OverriddenAt time.Time `json:"overridden_at,omitzero" doc:"When its grace period or its exceptions last changed, or an unblock was undone"`
 	// Advice is only in answers to writes.
 	Advice []Advice `json:"advice,omitempty" nullable:"false" doc:"In responses to writes: what a filter, or a block of ports, does and the caller may not expect"`
 	// These five are only in answers to writes.
