@@ -83,8 +83,8 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	changed := make(chan struct{}, 1)
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	w := s.Store.Watch(s.Store.View().Index()) // before the first step, or a change right after that would wake nobody
 	wg.Go(func() {
-		w := s.Store.Watch(s.Store.View().Index())
 		for {
 			if _, _, err := w.Next(ctx); err != nil && !errors.Is(err, fsm.ErrCompacted) {
 				return
