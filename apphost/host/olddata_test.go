@@ -5,9 +5,11 @@ import (
 	"encoding/json"
 	"net"
 	"testing"
+	"time"
 
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/apphost/placement"
+	"github.com/palisade/palisade/internal/testutil/wait"
 )
 
 func TestOnlyAnOldProcessOfAReplicaIsReplaced(t *testing.T) {
@@ -22,15 +24,15 @@ func TestOnlyAnOldProcessOfAReplicaIsReplaced(t *testing.T) {
 		"old proxies":    {placement.Orders{}, minProcessLevel - 1, false},
 	} {
 		t.Run(name, func(t *testing.T) {
-			if got := secondOrders(t, c.orders, c.level); got.Stop != c.replaced {
+			if got := secondOrders(t, c.orders, c.level, !c.replaced); got.Stop != c.replaced {
 				t.Errorf("after its report, the process gets %+v", got)
 			}
 		})
 	}
 }
 
-// secondOrders plays a process that reports a level after its first orders. If the service sends nothing by itself, it is woken.
-func secondOrders(t *testing.T, orders placement.Orders, level int) (second placement.Orders) {
+// secondOrders plays a process that reports a level after its first orders. With wake, the service is then asked for more.
+func secondOrders(t *testing.T, orders placement.Orders, level int, wake bool) (second placement.Orders) {
 	t.Helper()
 	t.Chdir(t.TempDir()) // a socket's path must be short
 	process, err := net.Listen("unix", placement.Socket)
@@ -59,7 +61,10 @@ func secondOrders(t *testing.T, orders placement.Orders, level int) (second plac
 		t.Fatal(err)
 	}
 	_ = to.Encode([]hostapi.Place{{ID: "p1", Level: level}}) // after an error, Decode fails too
-	_ = to.Encode([]hostapi.Place{})
+	if wake {
+		_ = to.Encode([]hostapi.Place{})
+	}
+	_ = c.SetReadDeadline(time.Now().Add(wait.Patience))
 	if err := from.Decode(&second); err != nil {
 		t.Fatal(err)
 	}
