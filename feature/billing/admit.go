@@ -3,7 +3,6 @@ package billing
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -89,7 +88,8 @@ func stoppedByLimit(v *fsm.View) string {
 
 type admitCmd struct {
 	Actor  string `arg:"" help:"The billing system's token or user, such as whmcs or token:whmcs."`
-	Digest string `single:"" help:"Don't ask, and admit the debtors that an earlier call has listed with this digest. Needed without a terminal."`
+	List   bool   `help:"Only list the debtors, with their digest." xor:"what"`
+	Digest string `single:"" help:"Don't ask, and admit the debtors only if they still have this digest." xor:"what"`
 }
 
 // prompter is a terminal at which a person may sit.
@@ -101,7 +101,7 @@ type prompter interface {
 func (c *admitCmd) Run(ctx context.Context, t console.Terminal) (err error) {
 	digest := c.Digest
 	if digest == "" {
-		if digest, err = c.review(ctx, t); err != nil {
+		if digest, err = c.review(ctx, t); err != nil || c.List {
 			return err
 		}
 	}
@@ -123,7 +123,7 @@ func (c *admitCmd) Run(ctx context.Context, t console.Terminal) (err error) {
 	return t.PrintText(summary + "\n")
 }
 
-// review shows the debtors, and returns their digest if a person agrees to block them.
+// review shows the debtors, and returns their digest unless a person declines to block them.
 func (c *admitCmd) review(ctx context.Context, t console.Terminal) (string, error) {
 	var debtors stoppedDebtors
 	if err := t.Get(ctx, debtorsPath, url.Values{"actor": {actorNamed(c.Actor)}}, &debtors); err != nil {
@@ -133,13 +133,18 @@ func (c *admitCmd) review(ctx context.Context, t console.Terminal) (string, erro
 		return "", fmt.Errorf("no debtors of %s wait for an admission. Root on a node is unix:0; palisade billing syncs lists all billing "+
 			"systems. If that shows a stopped run, its next one names the debtors", c.Actor)
 	}
-	if err := debtors.print(t); err != nil {
-		return "", err
+	if c.List || !t.JSON() { // or there would be two documents
+		if err := debtors.print(t); err != nil {
+			return "", err
+		}
+	}
+	if c.List && !t.JSON() {
+		return "", t.PrintText("To admit exactly these: " +
+			shellescape.QuoteCommand([]string{"palisade", "billing", "admit", c.Actor, "--digest", debtors.Digest}) + "\n")
 	}
 	user, canAsk := t.(prompter)
 	if !canAsk || !user.IsInteractive() || t.JSON() {
-		return "", errors.New("nothing was changed. If these are all in debt, run: " +
-			shellescape.QuoteCommand([]string{"palisade", "billing", "admit", c.Actor, "--digest", debtors.Digest}))
+		return debtors.Digest, nil
 	}
 	when := "with the next run"
 	if debtors.AtOnce {

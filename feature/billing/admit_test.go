@@ -168,6 +168,15 @@ func TestAnAdmissionOfAnOldRunCoversOnlyItsDebtors(t *testing.T) {
 	})
 }
 
+func TestAnAdmissionWithoutADigestCoversOnlyThoseThatWait(t *testing.T) {
+	eachFeed(t, func(d *debtorFeed) {
+		d.send(`"blocked":0`, 0, 15, "")
+		d.admit(http.StatusOK, `"blocked":15`, "")
+		d.admit(http.StatusNotFound, "", "")
+		d.send(`"blocked":0`, 0, 20, "")
+	})
+}
+
 func TestAnAdmissionExpires(t *testing.T) {
 	eachFeed(t, func(d *debtorFeed) {
 		d.send(`"blocked":0`, 0, 15, "")
@@ -200,7 +209,6 @@ func TestAnAdmissionIsRefusedIfTheDebtorsHaveChanged(t *testing.T) {
 				seen := d.look()
 				change(d)
 				d.admit(http.StatusConflict, "have changed", seen.Digest)
-				d.admit(http.StatusConflict, "have changed", "")
 				seen = d.look()
 				d.admit(http.StatusOK, "", seen.Digest)
 				d.wantBlocked(len(seen.Items), false)

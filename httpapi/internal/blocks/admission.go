@@ -16,7 +16,7 @@ import (
 
 type admitRequest struct {
 	Actor  string `json:"actor" maxLength:"255" doc:"The billing system's token or user" example:"token:billing"`
-	Digest string `json:"digest" maxLength:"64" doc:"From GET /v1/billing/debtors. The request is refused if the debtors have changed since"`
+	Digest string `json:"digest,omitempty" maxLength:"64" doc:"From GET /v1/billing/debtors; the request is refused if they have changed since. Without it, those that wait now are admitted"`
 }
 
 type admission struct {
@@ -49,6 +49,9 @@ func (s *Resource) admit(ctx context.Context, in *admitInput) (*api.BodyOutput[a
 	system := callerFor(ctx, v, in.Body.Actor)
 	debtors := state.Debtors(s.Now())
 	waiting := debtors.Waiting()
+	if in.Body.Digest == "" && len(waiting) > 0 {
+		in.Body.Digest = waiting.Digest()
+	}
 	switch {
 	case system.Scope == "" || len(debtors) == 0 && state.Limit.LastDigest == "" && state.Limit.Stopped == 0:
 		return nil, api.Refuse(wire.CodeNotFound, "the hourly limit has stopped no run of %q. Root on a node is unix:0; "+
@@ -64,7 +67,9 @@ func (s *Resource) admit(ctx context.Context, in *admitInput) (*api.BodyOutput[a
 		if _, err := s.ProposeAll(ctx, in.WriteInput, append([]fsm.Op{state.Claim()}, ops...), api.Fields{}); err != nil {
 			return nil, err
 		}
-	case in.Body.Digest == "" || in.Body.Digest != state.Limit.LastDigest || in.DryRun: // otherwise it is a retry, which finishes the work
+	case in.Body.Digest == "":
+		return nil, api.Refuse(wire.CodeNotFound, "no debtors of %s wait for an admission", in.Body.Actor)
+	case in.Body.Digest != state.Limit.LastDigest || in.DryRun: // otherwise it is a retry, which finishes the work
 		return nil, api.Refuse(wire.CodeConflict, "the debtors of %s have changed since they were shown, so none is admitted; "+
 			"look at them again", in.Body.Actor)
 	}

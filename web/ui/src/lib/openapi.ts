@@ -118,7 +118,7 @@ export interface components {
         };
         AdmitRequest: {
             actor: string;
-            digest: string;
+            digest?: string;
         };
         Advice: {
             /** @enum {string} */
