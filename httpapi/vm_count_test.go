@@ -24,11 +24,12 @@ func textOfAnswer(t *testing.T, res *http.Response) string {
 
 func TestTheLimitOfVMsCountsAWholeRequest(t *testing.T) {
 	const bulk, sync = "/v1/blocks/bulk", "/v1/sync/abuse"
-	lines := func(more string, targets ...string) (body string) {
+	lines := func(more string, targets ...string) string {
+		var body strings.Builder
 		for _, target := range targets {
-			body += `{"target":{` + target + `}` + more + "}\n"
+			body.WriteString(`{"target":{` + target + `}` + more + "}\n")
 		}
-		return body
+		return body.String()
 	}
 	three := []string{`"vm":"name1"`, `"prefix":"203.0.113.2"`, `"account":"owner3"`}
 	const lift, ports = `{"lift":{"id":"b1"}}` + "\n", `,"kind":"ports","ports":["tcp/25"]`
@@ -150,10 +151,9 @@ func TestARetryCountsTheVMsAsItsFirstAttemptDid(t *testing.T) {
 
 func TestARefusalAsksForANewKeyIfItsLiftsApply(t *testing.T) {
 	f := newFleet(t)
-	var adds string
+	const adds = `{"target":{"vm":"vm1"}}` + "\n" + `{"target":{"vm":"vm2"}}` + "\n" + `{"target":{"vm":"vm3"}}` + "\n"
 	for i := 1; i <= 3; i++ {
 		f.RunVM(fmt.Sprint("vm", i), fmt.Sprint("name", i), "n1", fmt.Sprint("203.0.113.", i))
-		adds += fmt.Sprintf(`{"target":{"vm":"vm%d"}}`+"\n", i)
 	}
 	f.Apply(fsm.PutSettings{Settings: fsm.Settings{MaxVMs: 2, MaxAddresses: 1000}})
 	f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "vm1"}, StartsAt: time.Now().Add(time.Hour)}) // covers nothing, so a retry is refused too

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"net/netip"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
@@ -199,7 +200,7 @@ func TestADebtThatAPersonReportsExplainsAnAccountsBlock(t *testing.T) {
 // BenchmarkPayments has all debtors pay at once, whom both staff and billing have blocked.
 func BenchmarkPayments(b *testing.B) {
 	for _, count := range []int{2_000, 8_000} {
-		b.Run(fmt.Sprint(count), func(b *testing.B) {
+		b.Run(strconv.Itoa(count), func(b *testing.B) {
 			shop := newShop(b)
 			var lines []string
 			for i := range count {

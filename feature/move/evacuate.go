@@ -62,7 +62,7 @@ func (m *mover) askOldNode(ctx context.Context, g feature.Guest, q protocol.Home
 			`"palisade vm home %s NODE --bridge BRIDGE --mac %[3]v" to name a node in the VM's segment, `+
 			`or "palisade vm home %[5]s --here --mac %[3]v" to migrate it without a tunnel`, silent, m.node.ID, unheard[i], g.From, g.ID)
 	}
-	why := fmt.Sprintf("%s did not answer, and an admin has let the VM leave without a tunnel", g.From)
+	why := g.From + " did not answer, and an admin has let the VM leave without a tunnel"
 	o.unlinked, o.nics = true, append(o.nics, unheard...)
 	o.offers = append(o.offers, state.Offer{Objection: state.Objection{Why: why, Doubt: true}, MACs: unheard})
 	return nil, errEvacuated
@@ -123,7 +123,7 @@ func (m *mover) findNIC(ctx context.Context, vm string, mac fsm.MAC, place strin
 		return len(bridges) == len(uplinks)
 	}
 	_, err = within(rounds, func() (bool, error) {
-		if ctx.Err() != nil {
+		if over := ctx.Err() != nil; over { // what was heard so far counts
 			return false, nil
 		}
 		for _, at := range placesToProbe(existing, uplinks, place) {

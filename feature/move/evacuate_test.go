@@ -58,8 +58,8 @@ func newEvacuation(t *testing.T, known ...string) *evacuation {
 
 	monitor := links.New(slog.New(slog.DiscardHandler))
 	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error)
-	go func() { done <- e.node.Do(func() error { return monitor.Run(ctx) }) }()
+	done := make(chan struct{})
+	go func() { defer close(done); _ = e.node.Do(func() error { return monitor.Run(ctx) }) }()
 	t.Cleanup(func() { cancel(); <-done })
 	<-monitor.Listed()
 	e.mover = newMover(featuretest.Node(e.fleet, feature.Node{ID: "n3", Links: monitor}), &Config{Address: "10.0.2.1"})

@@ -55,8 +55,8 @@ func TestTheLeaderMakesAnOldFleetStrictWhenItsUpgradeIsFinal(t *testing.T) {
 		t.Fatalf("before the upgrade is final: strict %v, %v", state.IsStrict(f.View()), err)
 	}
 	ctx, cancel := context.WithCancel(t.Context())
-	done := make(chan error)
-	go func() { done <- m.runStrict(ctx) }()
+	done := make(chan struct{})
+	go func() { defer close(done); _ = m.runStrict(ctx) }()
 	defer func() { cancel(); <-done }()
 	f.Apply(fsm.FinishUpgrade{Format: strictFormat})
 	wait.Until(t, "the fleet is strict", func() bool { return state.IsStrict(f.View()) })

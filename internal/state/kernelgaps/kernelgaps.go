@@ -5,15 +5,7 @@ import (
 	"slices"
 
 	"github.com/palisade/palisade/fsm"
-	"github.com/palisade/palisade/internal/state/objects"
 )
-
-type gaps struct {
-	Kinds []fsm.Kind `json:"kinds"`
-}
-
-// published has an object with the id of each node that lacks something.
-var published = objects.Declare(objects.Spec[gaps]{Name: "kernel-gaps"})
 
 // Publish returns the ops that store what a node lacks, and that forget retired nodes. It returns none if the state is up to date.
 func Publish(view *fsm.View, node string, missing []fsm.Kind) (ops []fsm.Op) {

@@ -18,7 +18,7 @@ func Echo(to fsm.MAC) FrameFrom {
 	return func(from net.HardwareAddr) []byte {
 		const echoRequest, hopLimit = 128, 1
 		source := []byte{0xfe, 0x80, 0, 0, 0, 0, 0, 0, from[0] ^ 2, from[1], from[2], 0xff, 0xfe, from[3], from[4], from[5]}
-		addresses := append(source, netip.IPv6LinkLocalAllNodes().AsSlice()...)
+		addresses := slices.Concat(source, netip.IPv6LinkLocalAllNodes().AsSlice())
 		message := []byte{echoRequest, 0, 0, 0, 0, 0, 0, 0}
 		size := byte(len(message))
 		binary.BigEndian.PutUint16(message[2:], checksum(slices.Concat(addresses, []byte{0, size, 0, unix.IPPROTO_ICMPV6}, message)))
