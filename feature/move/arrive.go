@@ -32,7 +32,8 @@ func (m *mover) Arriving(ctx context.Context, g feature.Guest) error {
 		g.From = vm.Node // this node's state was behind when it first saw the guest
 	}
 	err := m.arrive(ctx, g)
-	if err == nil && g.From == "" {
+	// Not every platform stops a migration after an error. If it goes on, receive tries again, so that the tunnel still comes first.
+	if _, known := m.outcome(g.ID); err == nil && g.From == "" || err != nil && !known {
 		m.setOutcome(g.ID, outcome{at: time.Now(), waits: true})
 	}
 	if err == nil {

@@ -271,3 +271,11 @@ func TestAnAdminLetsAnUnheardVMLeaveADeadAgent(t *testing.T) {
 		e.admits("br0")
 	})
 }
+
+func TestAVMThatComesDespiteARefusalIsTriedAgain(t *testing.T) {
+	e := newEvacuation(t)
+	e.refuses("br1")
+	if o, known := e.mover.outcome("web"); !known || !o.waits {
+		t.Errorf("nothing waits for the next try: %+v", o)
+	}
+}
