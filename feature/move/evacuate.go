@@ -123,8 +123,8 @@ func (m *mover) findNIC(ctx context.Context, vm string, mac fsm.MAC, place strin
 		return len(bridges) == len(uplinks)
 	}
 	_, err = within(rounds, func() (bool, error) {
-		if over := ctx.Err() != nil; over { // what was heard so far counts
-			return false, nil
+		if ctx.Err() != nil {
+			return false, nil //nolint:nilerr // a NIC that was not heard in time is no failure
 		}
 		for _, at := range placesToProbe(existing, uplinks, place) {
 			if err := existing.SendIn(at, existing.Uplinks(at, nil), probes...); err != nil {
