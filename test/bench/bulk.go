@@ -9,11 +9,16 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/client"
+	"github.com/palisade/palisade/httpapi/wire"
 )
 
 // bulk sends a bulk request with n lines, and returns an error if one of them was refused.
 func (b *bench) bulk(ctx context.Context, lines []byte, n int) error {
 	results, err := b.clients[0].BulkBlocks(ctx, lines, client.Bulk{})
+	if err == nil && len(results) > 0 && results[0].Problem != nil && results[0].Problem.Code == wire.CodeTooMany {
+		// Only then, because the last release does not know force, and counts each block alone.
+		results, err = b.clients[0].BulkBlocks(ctx, lines, client.Bulk{Force: true})
+	}
 	if err != nil {
 		return err
 	}
