@@ -8,7 +8,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 )
 
-// staffFirstEvents are suspensions that staff have anticipated by a block of their own: on the VM, or on its account.
+// staffFirstEvents are the events in which staff block a VM or its account, and billing then suspends the service.
 func staffFirstEvents() []*storyEvent {
 	means := func(t *truth) { t.state, t.staffBlock = "suspended", true }
 	suspend := func(p *play, field, target string) {

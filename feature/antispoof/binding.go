@@ -58,7 +58,7 @@ func bindings(p *plan) map[string]binding {
 		}
 		b := bind(p, &m)
 		b.reportOnly = m.Terms.ReportOnly
-		if m.Terms.Private && len(private.Ranges) > 0 && !startsCheck(addressesOf(p.Guests[m.VM].NICs)) {
+		if m.Terms.Private && len(private.Ranges) > 0 && !enablesIPCheck(addressesOf(p.Guests[m.VM].NICs)) {
 			b.private = private
 		}
 		all[m.VM] = b
@@ -127,7 +127,7 @@ func keyOf(p *plan) restrict.Key {
 func bind(p *plan, m *measure) binding {
 	guest := p.Guests[m.VM]
 	b := binding{why: guest.Unseen, prefixes: slices.Concat(m.Terms.Prefixes, addressesOf(guest.NICs))}
-	b.addresses = startsCheck(b.prefixes)
+	b.addresses = enablesIPCheck(b.prefixes)
 	b.prefixes = append(b.prefixes, m.Terms.Extra...)
 	for _, c := range guest.Matches {
 		if c.Key == keyOf(p) {

@@ -95,10 +95,10 @@ func startedOnlyByBilling(vm *fsm.VM) bool {
 	without.Assignments = slices.DeleteFunc(slices.Clone(vm.Assignments), func(a fsm.Assignment) bool {
 		return a.Source == fsm.SourceTrustedBilling
 	})
-	return !startsCheck(termsOf(&without).Prefixes)
+	return !enablesIPCheck(termsOf(&without).Prefixes)
 }
 
-// startsCheck reports whether these addresses of a VM are enough to check its IP addresses.
-func startsCheck(prefixes []netip.Prefix) bool {
+// enablesIPCheck reports whether a VM's known addresses turn on the check of its source addresses. Link-local ones alone do not.
+func enablesIPCheck(prefixes []netip.Prefix) bool {
 	return slices.ContainsFunc(prefixes, func(p netip.Prefix) bool { return !p.Addr().IsLinkLocalUnicast() })
 }

@@ -129,7 +129,7 @@ func TestAPaymentEndsAnAccountsBlockThatTheReporterHasImported(t *testing.T) {
 	}
 }
 
-// stopDebt sends a report that the hourly limit stops. Besides the lines, it has too many other debtors.
+// stopDebt reports the lines together with so many other debtors that the hourly limit stops the report.
 func (b *bed) stopDebt(lines ...string) {
 	b.t.Helper()
 	for i := range customers {

@@ -136,7 +136,7 @@ func endedClients(view *fsm.View, vm *fsm.VM, now time.Time) (clients []string, 
 	return clients, len(services) > 0 || retention.Deleted(view, vm, now)
 }
 
-// mayBelongTo is false only if a VM has a client, and that is none of these.
+// mayBelongTo reports whether a VM belongs to one of the clients, by its owner or a live service, or has no known client.
 func mayBelongTo(view *fsm.View, vm *fsm.VM, clients []string) bool {
 	own := []string{vm.ConfirmedOwner()}
 	for _, s := range syncstate.BoundTo(view, vm) {

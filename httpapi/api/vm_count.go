@@ -114,7 +114,7 @@ func (c *VMCount) Refusals() (first, others *wire.Problem) {
 	return first, Refuse(wire.CodeAborted, "not done, because the request would block too many VMs")
 }
 
-// CheckForce refuses the parameter force of a caller who is no admin.
+// CheckForce returns a problem if a caller who is not an admin sets force.
 func CheckForce(c *Caller, force bool) *wire.Problem {
 	if force && !Allows(c.Scope, fsm.ScopeAdmin) {
 		return TooNarrow(c, "force", Covering(fsm.ScopeAdmin))

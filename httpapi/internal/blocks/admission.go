@@ -101,7 +101,7 @@ func (s *Resource) blockAdmitted(ctx context.Context, debtors syncstate.Debtors)
 		}
 	}
 	for request, some := range byRequest {
-		blocked, err := s.repeat(ctx, &request, some)
+		blocked, err := s.replayFor(ctx, &request, some)
 		if err != nil {
 			p := api.ProblemIn(err)
 			p.Detail = "the debtors are admitted, but not all are blocked yet; repeat the request, or wait for the next run. " + p.Title
@@ -112,8 +112,8 @@ func (s *Resource) blockAdmitted(ctx context.Context, debtors syncstate.Debtors)
 	return out, nil
 }
 
-// repeat runs a request again with only some of its lines, and returns the number of new blocks.
-func (s *Resource) repeat(ctx context.Context, request *syncstate.Request, debtors syncstate.Debtors) (int, error) {
+// replayFor replays a stopped sync or report for these debtors only, and returns the number of new blocks.
+func (s *Resource) replayFor(ctx context.Context, request *syncstate.Request, debtors syncstate.Debtors) (int, error) {
 	in := &syncInput{
 		Reason: fsm.ReasonUnpaid, By: request.By, Kind: request.Kind, Note: request.Note, EndsAt: request.EndsAt, Duration: request.Duration,
 	}

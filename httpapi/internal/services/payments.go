@@ -76,12 +76,12 @@ func (p *planner) abandonedBlocks(t fsm.Target) []*fsm.Block {
 	}
 	return slices.DeleteFunc(blocks, func(b *fsm.Block) bool {
 		started := b.State == fsm.BlockActive || b.Paused()
-		return b.Reason != fsm.ReasonUnpaid || !started || t.VM != "" && p.isCallersBlock(b) || p.isLookedAfter(b)
+		return b.Reason != fsm.ReasonUnpaid || !started || t.VM != "" && p.isCallersBlock(b) || p.isManaged(b)
 	})
 }
 
-// isLookedAfter reports whether a program is in charge of a block, and still runs.
-func (p *planner) isLookedAfter(b *fsm.Block) bool {
+// isManaged reports whether a policy, a billing token or a sync that still runs decides when a block ends.
+func (p *planner) isManaged(b *fsm.Block) bool {
 	if causes.OriginOf(p.View, b).Policy != "" {
 		return true
 	}

@@ -7,7 +7,7 @@ import (
 	"golang.zx2c4.com/wireguard/wgctrl/wgtypes"
 )
 
-// EndpointFor returns the address at which another WireGuard interface's packets for a destination are decrypted. It is not valid if the
+// EndpointFor returns the endpoint of the peer to which the named WireGuard interface sends a destination. The result is invalid if the
 // interface can't be read, or has no such peer, or the peer has no endpoint yet.
 func EndpointFor(name string, to netip.Addr) netip.Addr {
 	c, err := wgctrl.New()
