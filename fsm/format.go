@@ -75,6 +75,8 @@ func newOp(op Op) uint32 {
 		return max(since, 7)
 	case ScopeBlocker:
 		return max(since, 9)
+	case ScopeSupport:
+		return max(since, 20)
 	default:
 		return since
 	}

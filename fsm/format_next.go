@@ -4,7 +4,7 @@ package fsm
 
 // Format stands for the format of a later release. Tests build agents with the tag nextformat to run fleets of mixed formats. PutSettings
 // needs this format, as if the settings had gained a field.
-const Format = 20
+const Format = 21
 
 func nextFormat(op Op) uint32 {
 	if _, settings := op.(PutSettings); settings {

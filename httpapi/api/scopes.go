@@ -31,7 +31,7 @@ func Allows(granted, needed fsm.Scope) bool {
 			granted == needed
 	case fsm.ScopeAuditor:
 		return granted == fsm.ScopeAdmin || granted == fsm.ScopeAuditor
-	case fsm.ScopeOperator, fsm.ScopeReporter, fsm.ScopeBlocker:
+	case fsm.ScopeOperator, fsm.ScopeSupport, fsm.ScopeReporter, fsm.ScopeBlocker:
 		return granted == fsm.ScopeAdmin || granted == fsm.ScopeOperator || granted == needed
 	case fsm.ScopeAdmin:
 		return granted == fsm.ScopeAdmin
