@@ -173,6 +173,23 @@ func TestADebtorWhomTheLimitHasStoppedCanPay(t *testing.T) {
 	}
 }
 
+func TestACorrectedQueryIsNoPayment(t *testing.T) {
+	for _, admitted := range []bool{true, false} {
+		for _, complete := range []bool{true, false} {
+			b := newShop(t)
+			b.f.ApplyAsStaff(fsm.AddBlock{Target: fsm.Target{VM: "a"}, Reason: fsm.ReasonUnpaid})
+			b.cron("1/a/active")
+			b.stopDebt("1/a/suspended")
+			b.later(2 * time.Hour) // an admission then waits for the next report
+			if admitted {
+				b.want(http.StatusOK, `"blocked":0`, http.MethodPost, admitPath, apitest.Tokens()["root"], `{"actor":"token:shop"}`)
+			}
+			b.report(b.now, complete, "1/a/active", "x0/vm0/active")
+			b.expectPayer("after the correction", !admitted, !admitted)
+		}
+	}
+}
+
 func TestReportsOfAPersonOutweighAPaymentOnlyIfTheyAreRegular(t *testing.T) {
 	for runs, stays := range map[int]bool{1: false, 2: false, 3: true} {
 		b := newShop(t)

@@ -33,17 +33,33 @@ func (p *planner) decidePayments() {
 	}
 }
 
-// payments returns the services that were suspended, and that the report has as active. A suspension that the hourly limit has stopped
-// counts too.
+// payments returns the services that were suspended, and that the report has as active.
 func (p *planner) payments() (paid []*service) {
-	stopped := map[string]bool{}
-	for _, d := range p.State.Debtors(p.Now) {
-		stopped[d.Service] = true
-	}
+	stopped := p.paidStoppedDebts()
 	for _, s := range p.services {
 		if s.current && s.State == syncstate.Active && (s.stored.State == syncstate.Suspended || stopped[s.ID]) {
 			paid = append(paid, s)
 		}
+	}
+	return paid
+}
+
+// paidStoppedDebts returns the ids of the paid services whose suspension the hourly limit had stopped. The limit stops wrong queries, and
+// the corrected query then has many of their debtors as active. So a debt that no admin has admitted counts as paid only if the report
+// clears no other such account.
+func (p *planner) paidStoppedDebts() map[string]bool {
+	active := map[string]bool{}
+	for _, s := range p.services {
+		if s.current && s.State == syncstate.Active {
+			active[s.ID] = true
+		}
+	}
+	cleared := slices.DeleteFunc(p.State.Debtors(p.Now), func(d syncstate.Debtor) bool { return !active[d.Service] })
+	corrected := cleared.Waiting().Accounts() > 1
+	paid := map[string]bool{}
+	for i := range cleared {
+		admitted := !cleared[i].AdmittedAt.IsZero()
+		paid[cleared[i].Service] = admitted || !corrected
 	}
 	return paid
 }
