@@ -83,6 +83,10 @@ func TestAFilterSaysThatItsVMHasNoKnownAddress(t *testing.T) {
 	if b := decode[wire.Block](t, s.do(t, allowSSH(toWeb, ofOffice, "")), 201); adviceCodes(b) != "no_address web;" {
 		t.Errorf("without an address: %+v", b.Advice)
 	}
+	keepOut := request{method: "POST", path: "/v1/blocks", body: `{"target":{` + toWeb + `},"from":{"prefixes":["203.0.113.9"]}}`}
+	if b := decode[wire.Block](t, s.do(t, keepOut), 201); adviceCodes(b) != "no_address web;" {
+		t.Errorf("a filter that keeps a sender out: %+v", b.Advice)
+	}
 	f.Apply(fsm.DeclareVM{ID: "vm-1", Addresses: []netip.Prefix{netip.MustParsePrefix("192.0.2.1/32")}})
 	if b := decode[wire.Block](t, s.do(t, allowSSH(toWeb, ofHotel, "")), 201); len(b.Advice) > 0 {
 		t.Errorf("with one: %+v", b.Advice)

@@ -31,7 +31,7 @@ func adviceOn(v *fsm.View, b *fsm.Block) []wire.Advice {
 	case allows:
 		all = append(droppedAnswers(b), openUDP(v, b), withoutAddress(v, b), keptOut(v, b), replacedByOwn(v, b), intersecting(v, b))
 	case b.IsFilter():
-		all = append(droppedAnswers(b), openUDP(v, b))
+		all = append(droppedAnswers(b), openUDP(v, b), withoutAddress(v, b))
 	case b.ClosesPorts():
 		all = append(all, openUDP(v, b))
 	}
@@ -102,7 +102,7 @@ func withoutAddress(v *fsm.View, b *fsm.Block) wire.Advice {
 		}
 	}
 	return advice(wire.AdviceNoAddress, nil, names, "no IP address of VM {names} is known, so senders that its node translates (NAT, port "+
-		"forwards) can't be recognized, and the ports stay closed to them; declare one with palisade vm set --address")
+		"forwards) can't be recognized: allowed ones stay out, and unwanted ones get in; declare one with palisade vm set --address")
 }
 
 // filtersBeside returns the other active filters that apply to all of a filter's target, and to some of its ports.

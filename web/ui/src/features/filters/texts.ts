@@ -47,7 +47,7 @@ const en = {
     udp_answers: (ports) => `If the VM sends from one of the ports ${ports}, as for a DNS query, this filter can drop the answers.`,
     udp_open: (ports) => `UDP stays open, and the service uses it too. To close it, add ${ports} to the ports.`,
     no_address: (_, vms) =>
-      `No IP address of ${vms} is known. So senders that its node translates (NAT, port forwards) can't be recognized, and the ports stay closed to them.`,
+      `No IP address of ${vms} is known. So senders that its node translates (NAT, port forwards) can't be recognized: allowed ones stay out, and unwanted ones get in.`,
     kept_out: (_, ids) => `Filter ${ids} still keeps out some of these senders.`,
     replaced: (_, vms) => `${vms} has filters of its own for some of these ports, which replace this one there.`,
     intersects: (_, ids) => `Until the upgrade is final, these senders get in only if filter ${ids} allows them too.`,
@@ -97,7 +97,7 @@ const ru: typeof en = {
     udp_answers: (ports) => `Если машина отправит пакет с одного из портов ${ports}, например запрос DNS, фильтр может отбросить ответы.`,
     udp_open: (ports) => `UDP остаётся открытым, а служба использует и его. Чтобы закрыть его, добавьте к портам ${ports}.`,
     no_address: (_, vms) =>
-      `IP-адрес машины ${vms} неизвестен. Поэтому отправителей, чьи адреса подменяет её узел (NAT, проброс портов), нельзя распознать, и порты для них закрыты.`,
+      `IP-адрес машины ${vms} неизвестен. Поэтому отправителей, чьи адреса подменяет её узел (NAT, проброс портов), нельзя распознать: разрешённые не пройдут, а нежелательные пройдут.`,
     kept_out: (_, ids) => `Фильтр ${ids} по-прежнему не пускает часть этих отправителей.`,
     replaced: (_, vms) => `У машины ${vms} есть собственные фильтры для части этих портов: там они действуют вместо этого.`,
     intersects: (_, ids) => `Пока обновление не завершено, эти отправители проходят, только если их пускает и фильтр ${ids}.`,
