@@ -40,6 +40,8 @@ type detector struct {
 	left       map[string]*detect.Habit // of VMs that have moved to other nodes, until takeLeft
 	open       map[[2]string]*open      // by VM and kind
 	budget     budget
+	// measurements are by VM and kind.
+	measurements map[[2]string]*measurement
 	// discarded has, for each VM that is attacked or has a gate, the packets to it that were discarded by blocks in the last second.
 	discarded map[string]discarded
 	// small has the floods of the last second that are below their thresholds.
@@ -74,7 +76,7 @@ type open struct {
 func newDetector(n feature.Node, looks chan<- look) *detector {
 	return &detector{node: n, rules: detect.Rules(), wake: make(chan struct{}, 1), moved: make(chan struct{}, 1), looks: looks,
 		habits: map[string]*detect.Habit{}, left: map[string]*detect.Habit{}, open: map[[2]string]*open{}, discarded: map[string]discarded{},
-		budget: budget{left: maxWrites}, peaks: recentPeaks{}}
+		budget: budget{left: maxWrites}, peaks: recentPeaks{}, measurements: map[[2]string]*measurement{}}
 }
 
 // look judges the traffic of VMs on this node. stepped says that a step has ended since the last call. Then traffic has all VMs. Otherwise
@@ -90,6 +92,9 @@ func (d *detector) look(now time.Time, stepped bool, traffic map[string]detect.M
 		d.review(view, now)
 	}
 	d.discountClosedPorts(traffic)
+	if stepped {
+		d.measureExpected(view, now, traffic)
+	}
 	passed := 1.0
 	if !d.last.IsZero() {
 		passed = min(1, max(0, now.Sub(d.last).Seconds()/step.Seconds()))
@@ -198,8 +203,12 @@ func (d *detector) track(now time.Time, view *fsm.View, vm string, f detect.Find
 	if r.Expects(f.Value) {
 		return
 	}
-	if d.open[key] == nil { // it may have begun on another node
+	if d.open[key] == nil { // it may have begun on another node, or staff have just marked it as expected
+		measuring := d.measurements[key]
 		adopt()
+		if d.measurements[key] != measuring {
+			return // the next look judges by the new rules
+		}
 	}
 	o := d.open[key]
 	if o != nil && o.onlyRetries(view, f, m) {
@@ -349,11 +358,15 @@ func (d *detector) rename(now time.Time, vm string, f detect.Finding) *open {
 }
 
 // adopt starts to track open incidents of the replicated state whose VM has come from another node, or that began before this agent
-// restarted.
+// restarted. It also starts the measurements of expected traffic.
 func (d *detector) adopt(view *fsm.View, now time.Time, mine func(*incident.Incident) bool) {
 	for o := range incident.Detected(view) {
 		i, ok := kindRecord.Decode(o)
-		if !ok || i.Ended != nil || !mine(&i.Incident) {
+		if !ok || !mine(&i.Incident) {
+			continue
+		}
+		if i.Ended != nil {
+			d.adoptMeasurement(view, now, o.ID, &i.Incident)
 			continue
 		}
 		if key := [2]string{i.VM, i.Kind}; d.open[key] == nil {

@@ -3,7 +3,6 @@ package sense
 import (
 	"cmp"
 	"context"
-	"math"
 	"net/http"
 	"net/url"
 	"slices"
@@ -36,7 +35,7 @@ func expectedOf(view *fsm.View, vm *fsm.VM) map[string][]detect.Expected {
 }
 
 type expectRequest struct {
-	Rate        uint64 `json:"rate,omitempty" minimum:"1" maximum:"1000000000" doc:"Expect traffic up to this value, in the unit of the peak. By default twice the peak"`
+	Rate        uint64 `json:"rate,omitempty" minimum:"1" maximum:"1000000000" doc:"Expect traffic up to this value, in the unit of the peak. By default twice the peak, measured again if a block has kept it low"`
 	Destination string `json:"destination,omitempty" maxLength:"64" doc:"Expect only traffic with this address or prefix"`
 	Duration    string `json:"duration,omitempty" maxLength:"32" example:"30d" doc:"For how long. By default without an end, and for operators as long as the setting operator_grace allows"`
 	Note        string `json:"note,omitempty" maxLength:"1024"`
@@ -82,26 +81,34 @@ func expect(ctx context.Context, f api.Fleet, in *expectInput) (*feature.Output[
 	if err != nil {
 		return nil, err
 	}
-	now := time.Now().UTC()
-	record.End(now, incident.EndExpected)
+	now, lifts := time.Now().UTC(), liftsOfResponse(view, in.ID)
 	record.Expected = &incident.ExpectedTraffic{By: f.Caller(ctx), At: now, Rate: float64(grant.From.Rate), Until: grant.EndsAt}
+	if in.Body.Rate == 0 && record.peakIsUnreliable(len(lifts)) && view.Writes() >= measuringFormat {
+		record.Expected.MeasuringUntil = now.Add(measuringWait)
+	}
+	record.End(now, incident.EndExpected)
 	if grant.Duration > 0 {
 		record.Expected.Until = now.Add(grant.Duration)
 	}
 	if grant.From.Remote.IsValid() {
 		record.Expected.Destination = grant.From.Remote.String()
 	}
-	ops := []fsm.Op{grant, kindRecord.Put(in.ID, record, stored)}
-	response, _ := shared.Responses.Get(view, in.ID)
-	for _, id := range response.Blocks {
-		if b, known := view.Block(id); known && !b.State.Over() && b.EndsAt.Equal(response.Until) { // else a person has changed it
-			ops = append(ops, fsm.LiftBlock{ID: id})
-		}
-	}
+	ops := append([]fsm.Op{grant, kindRecord.Put(in.ID, record, stored)}, lifts...)
 	if err := proposeAll(ctx, f, in.WriteInput, ops); err != nil {
 		return nil, err
 	}
 	return getOne(ctx, f, &incidentInput{ID: in.ID})
+}
+
+// liftsOfResponse returns the ops that lift the blocks with which a policy has responded to an incident.
+func liftsOfResponse(view *fsm.View, incidentID string) (lifts []fsm.Op) {
+	response, _ := shared.Responses.Get(view, incidentID)
+	for _, id := range response.Blocks {
+		if b, known := view.Block(id); known && !b.State.Over() && b.EndsAt.Equal(response.Until) { // else a person has changed it
+			lifts = append(lifts, fsm.LiftBlock{ID: id})
+		}
+	}
+	return lifts
 }
 
 func checkExpectable(view *fsm.View, i *incident.Incident) error {
@@ -118,7 +125,7 @@ func checkExpectable(view *fsm.View, i *incident.Incident) error {
 // grant checks the request, and fills in its defaults.
 func (r *expectRequest) grant(ctx context.Context, f api.Fleet, of *Record) (op fsm.GrantExemption, err error) {
 	op.Subject, op.Note = fsm.Target{VM: of.VM}, r.Note
-	op.From = fsm.Cause{Incident: of.Kind, Rate: cmp.Or(r.Rate, uint64(max(1, math.Ceil(headroom*of.highest()))))}
+	op.From = fsm.Cause{Incident: of.Kind, Rate: cmp.Or(r.Rate, rateFor(of.highest()))}
 	if r.Destination != "" {
 		if op.From.Remote, err = parseDestination("body.destination", r.Destination); err != nil {
 			return op, err
@@ -177,7 +184,7 @@ func proposeAll(ctx context.Context, f api.Fleet, in api.WriteInput, ops []fsm.O
 
 type expectCmd struct {
 	ID   string  `arg:"" names:"incident" help:"Id of the incident, as in palisade incident ls."`
-	Rate *uint64 `placeholder:"VALUE" help:"Expect traffic up to this value, in the unit of the incident's peak. By default twice the peak."`
+	Rate *uint64 `placeholder:"VALUE" help:"Expect traffic up to this value, in the unit of the incident's peak. By default twice the peak, measured again if a block has kept it low."`
 	To   string  `sets:"destination" placeholder:"PREFIX" help:"Expect only traffic with this address or prefix."`
 	For  string  `sets:"duration" placeholder:"DURATION" help:"For how long, for example 30d. By default without an end, and for operators as long as they may grant."`
 	Note string  `help:"Free-text note: why it is expected."`
@@ -208,6 +215,9 @@ func expectedText(kind string, e *incident.ExpectedTraffic) string {
 	}
 	if !e.Until.IsZero() {
 		line += ", until " + text.Time(e.Until)
+	}
+	if time.Now().Before(e.MeasuringUntil) {
+		line += "; the rate is provisional, and rises if the next two minutes of this traffic need more"
 	}
 	return line
 }

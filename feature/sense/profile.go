@@ -23,7 +23,7 @@ type profile struct {
 // rulesOf returns the rules as they apply to a VM. The caller holds mu.
 func (d *detector) rulesOf(vm string) []detect.Rule {
 	if p, found := d.profiles[vm]; found {
-		return p.rules
+		return d.whileMeasuring(vm, p.rules)
 	}
 	return d.profiles[""].rules
 }

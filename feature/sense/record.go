@@ -67,8 +67,13 @@ type version struct {
 	stored *fsm.Object // the write is refused if this has changed, so that it never erases a mark by staff
 }
 
-// write writes the incidents that have changed, as far as the budget allows, new ones first.
+// write writes what has changed. Incidents go first, because policies wait for them.
 func (d *detector) write(ctx context.Context) error {
+	return errors.Join(d.writeIncidents(ctx), d.writeMeasurements(ctx))
+}
+
+// writeIncidents writes the incidents that have changed, as far as the budget allows, new ones first.
+func (d *detector) writeIncidents(ctx context.Context) error {
 	var versions, peaks []version
 	d.readLogs(ctx)
 	d.mu.Lock()

@@ -48,6 +48,8 @@ type ExpectedTraffic struct {
 	Rate        float64   `json:"rate" doc:"Up to this value, in the unit of the peak"`
 	Destination string    `json:"destination,omitempty" doc:"Only traffic with this prefix"`
 	Until       time.Time `json:"until,omitzero" doc:"Missing if the exemption does not expire"`
+
+	MeasuringUntil time.Time `json:"measuring_until,omitzero" doc:"The peak was too low to go by. If the traffic returns before this time, it passes for two minutes, and the rate rises to twice their peak"`
 }
 
 // ID returns an id that begins with the time, so that incidents are stored in the order in which they began.

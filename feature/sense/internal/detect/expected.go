@@ -50,13 +50,21 @@ func (m *Moment) sum(include func(*Part) bool) *Moment {
 	return sum
 }
 
+// With returns the traffic with a remote prefix, or all of it if the prefix is invalid.
+func (m *Moment) With(remote netip.Prefix) *Moment {
+	if !remote.IsValid() {
+		return m
+	}
+	return m.sum(func(p *Part) bool { return p.within(remote) })
+}
+
 // ExpectedRemotes returns the remote prefixes whose traffic is within its expected rate.
 func (r *Rule) ExpectedRemotes(m *Moment) (remotes []netip.Prefix) {
 	for _, e := range r.Expected {
 		if !e.Remote.IsValid() || len(m.Parts) == 0 {
 			continue
 		}
-		if e.Rate == 0 || e.Covers(r.Measure(m.sum(func(p *Part) bool { return p.within(e.Remote) }))) {
+		if e.Rate == 0 || e.Covers(r.Measure(m.With(e.Remote))) {
 			remotes = append(remotes, e.Remote)
 		}
 	}

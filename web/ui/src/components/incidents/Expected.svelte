@@ -1,6 +1,7 @@
 <script lang="ts">
   // Marks an incident as expected, or says who has marked it.
   import { path, send } from '../../lib/api';
+  import { clock } from '../../lib/clock.svelte';
   import { language, t } from '../../lib/i18n.svelte';
   import { attacks } from '../../lib/incidents';
   import { fleet } from '../../lib/state.svelte';
@@ -36,6 +37,7 @@
       >{text}{e.destination ? detection().only(e.destination) : ''}{#if e.until}{detection().until} <Time at={e.until} />{/if}</span
     >
   </p>
+  {#if e.measuring_until && Date.parse(e.measuring_until) > clock.now}<p class="muted">{detection().provisional}</p>{/if}
 {:else if fleet.sees('operator') && !incident.owner_now}
   <Do onclick={() => (open = true)}><Icon name="check" />{detection().expect}</Do>
 {/if}
