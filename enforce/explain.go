@@ -38,7 +38,7 @@ func Explain(v *fsm.View, l Local, p fsm.Packet) fsm.Explanation {
 	out := fsm.Explanation{Verdict: fsm.VerdictPass, Why: "no block applies to it", Guards: e.exempt}
 	for i, h := range e.blocks {
 		if out.Verdict == fsm.VerdictPass && h.match == fsm.PossibleReply {
-			out.Why = fmt.Sprintf("block %s on %s stops only new connections, and this may be a reply", h.Block, h.target)
+			out.Why = fmt.Sprintf("block %s on %s lets VMs connect to these addresses, and this may be a reply", h.Block, h.target)
 		}
 		if i == 0 && h.Treats {
 			out.Verdict, out.Why = h.verdict, fmt.Sprintf("block %s on %s: %s", h.Block, h.target, h.why)

@@ -49,7 +49,7 @@ func (op PatchBlock) checkEditable(b *Block) *Error {
 	case op.ExceptFrom != nil && b.ExceptFrom == nil:
 		return invalid("except_from", "filter %s keeps out the senders that it names; give from")
 	case len(op.Ports) > 0 && b.NewOnly:
-		return invalid("ports", "filter %s stops only new connections, which does not go with ports")
+		return invalid("ports", "filter %s lets VMs connect to its senders (new_only), which does not go with ports")
 	}
 	return nil
 }

@@ -94,7 +94,7 @@ func termsText(t *fsm.Terms) (text string) {
 	case fsm.ShapeKeepOut:
 		text = "no packets from " + senders.String()
 	case fsm.ShapeKeepOutNew:
-		text = "no new connections from " + senders.String()
+		text = "no incoming connections from " + senders.String()
 	case fsm.ShapeKeepOutPorts:
 		text = portList(t.Ports) + " closed for " + senders.String()
 	case fsm.ShapeAllowOnly:

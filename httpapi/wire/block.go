@@ -51,7 +51,7 @@ type Terms struct {
 	Ports      []Port `json:"ports,omitempty" nullable:"false" doc:"Of kind ports"`
 	RedirectTo string `json:"redirect_to,omitempty" doc:"For kind redirect: the HTTP server that answers visitors; absent: the node itself"`
 	PublicOnly bool   `json:"public_only,omitempty" doc:"Of kinds ports and limit: private traffic is spared"`
-	NewOnly    bool   `json:"new_only,omitempty" doc:"Of a block on a list, or with from: only new connections from these addresses are stopped"`
+	NewOnly    bool   `json:"new_only,omitempty" doc:"Of a block on a list, or with from: these addresses are kept out, but VMs can connect to them"`
 	From       *Peers `json:"from,omitempty" doc:"Only packets from these senders are dropped, on their way to a VM"`
 	ExceptFrom *Peers `json:"except_from,omitempty" doc:"Of kind ports: the ports are closed for all but these senders"`
 }

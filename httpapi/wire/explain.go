@@ -55,7 +55,7 @@ type ExplainedHold struct {
 	Kind      string `json:"kind" doc:"As the node enforces it: drop for a kind that its kernel does not support"`
 	Direction string `json:"direction" doc:"For a packet: in or out, seen from the target. For a VM: the direction of the block"`
 	Shape     Shape  `json:"shape,omitempty" enum:"drop,reject,redirect,new_only,ports,public_ports,limit,public_limit,gate,keep_out,keep_out_new,keep_out_ports,allow_only" doc:"Absent if the node that was asked does not know the block yet"`
-	NewOnly   bool   `json:"new_only,omitempty" doc:"The block stops only new connections"`
+	NewOnly   bool   `json:"new_only,omitempty" doc:"The block keeps its addresses out, but VMs can connect to them"`
 	By        string `json:"by" doc:"Why it matches" example:"192.0.2.7 of VM vm-1"`
 	Treats    bool   `json:"treats" doc:"false if the block matches the packet's address, but not its port"`
 	// DependsOnSender is also set if the packet has no port, and the filter is about some ports.

@@ -105,7 +105,7 @@ type Effect struct {
 	Ports      []Port `json:"ports,omitempty" nullable:"false" doc:"Of kind ports"`
 	Rate       *Rate  `json:"rate,omitempty" doc:"Of kinds limit and gate"`
 	PublicOnly bool   `json:"public_only,omitempty" doc:"Of kinds ports and limit: private traffic is spared"`
-	NewOnly    bool   `json:"new_only,omitempty" doc:"Of kind drop: only new connections are stopped"`
+	NewOnly    bool   `json:"new_only,omitempty" doc:"Of kind drop: the addresses are kept out, but VMs can connect to them"`
 	From       *Peers `json:"from,omitempty" doc:"Only packets from these senders are stopped"`
 	ExceptFrom *Peers `json:"except_from,omitempty" doc:"Packets from these senders pass"`
 	// Family and Addresses are both empty if the block applies to all of the VM's traffic.

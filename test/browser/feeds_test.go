@@ -43,7 +43,7 @@ func (b *tab) blockFeed(l *rig.Rig, feeds string) {
 	b.write("#feed-name", "attackers")
 	b.write("#feed-url", feeds+"/feed.txt"+kb.Enter)
 	b.until("the feed is loaded and blocked", says("h1", "attackers blocked")+" && "+says("main", "198.18.0.0/15")+" && "+
-		says("[data-list-block]", "only new connections"))
+		says("[data-list-block]", "VMs can connect to them"))
 	b.click("Add or remove")
 	b.until("it warns of the next load", says("dialog", "undoes this"))
 	b.write("#p-add", "198.51.100.7, 198.51.100.9 # from a report")
@@ -128,12 +128,12 @@ func (b *tab) chooseNewOnly() {
 	b.clickOn("#b-new-only")
 	b.until("a full block warns of the replies", says("dialog [data-warning]", "replies are dropped"))
 	b.clickOn("#b-new-only")
-	b.until("the warning is gone", says("[data-summary]", "only new connections")+
+	b.until("the warning is gone", says("[data-summary]", "VMs can connect to them")+
 		` && document.querySelector('[data-preview=ready]')`+
 		` && !document.querySelector('dialog [data-warning], dialog [data-refused=invalid]')`)
 	b.checkLayout("new-only")
 	b.click("Cancel")
 	b.click("Blocks")
-	b.until("the list of blocks names the option", says("main table", "only new connections"))
+	b.until("the list of blocks names the option", says("main table", "VMs can connect to them"))
 	b.checkLayout("new-only-blocks")
 }

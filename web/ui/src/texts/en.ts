@@ -154,7 +154,7 @@ export const en = {
   protection: { active: 'attack protection', planned: 'protection scheduled', keptOut: 'kept away from some VMs' },
   effects: {
     more: (n: number) => `${n} more ${plural(n, 'address', 'addresses')}`, on: (text: string, where: string) => `${where} ${text}`,
-    newOnly: 'new connections from it blocked', newOutgoing: 'new outgoing connections closed',
+    newOnly: 'kept out, but VMs can connect to it', newOutgoing: 'new outgoing connections closed',
     closed: { both: 'closed', in: 'incoming closed', out: 'outgoing closed' }, gate: 'new connections limited', redirect: 'closed',
     mail: { both: 'mail closed', in: 'incoming mail closed', out: 'outgoing mail closed' }, limit: (rate: string) => rate,
     ports: (ports: string, way: Direction) => `${{ both: '', in: 'incoming ', out: 'outgoing ' }[way]}${ports} closed`,
@@ -213,8 +213,8 @@ export const en = {
     whichColumn: 'This is a table. Which column names what to block?', column: (n: number) => `Column ${n}`, severalWarned: (n: number) => `${n} of them ${plural(n, 'has', 'have')} a warning: see the list.`,
     several: (on: number, of: number) => `${on} of ${of} selected`, unknown: (n: number) => `${n} not found:`, nothing: 'Nothing in this text is a VM, an account or an address of the fleet.', goSeveral: (n: number) => `Block ${n} now`, planSeveral: (n: number) => `Schedule ${n} ${plural(n, 'block', 'blocks')}`, severalNot: (n: number) => `${n} can’t be blocked:`,
     sparePrivate: 'Exclude private traffic',
-    newOnly: 'Stop only new connections',
-    newOnlyHint: 'Listed addresses can’t connect to your VMs, but your VMs can still connect to them. UDP to ports from 1024 still gets in.',
+    newOnly: 'Let VMs connect to these addresses',
+    newOnlyHint: 'They are kept out, and their sessions on ports below 1024 end. UDP to higher ports still gets in.',
     askAdmin: 'Select a smaller target, or ask an admin.',
     whileHeld: 'Only while this customer has the address', holder: 'Only for', reassigned: 'the address went to another customer',
     publicNote: 'Note for the customer', publicNoteHint: 'Shown on the customer page: why, and what to do',
@@ -246,7 +246,7 @@ export const en = {
   },
   confirm: { left: (s: string) => `Reverts automatically in ${s}.`, over: 'Expired.', more: 'This block is wide. Check that all is well, then confirm it to keep it.', ended: 'Nobody confirmed it in time, so it ended by itself.', go: 'Confirm' },
   blocks: {
-    newOnly: 'only new connections',
+    newOnly: 'VMs can connect to them',
     views: 'Views', tabs: { active: 'Active', pending: 'Scheduled', lifted: 'Unblocked', ended: 'Ended', all: 'All' }, id: 'Block', target: 'Target', targetFilter: 'Name, address, MAC, account, note or id', state: 'Status', reason: 'Reason', anyReason: 'Any reason', kind: 'Type', anyKind: 'Any type',
     actor: 'By', since: 'Since', until: 'Until', dropped: 'Dropped', created: 'Created', unconfirmed: 'ends', none: 'No matching blocks', empty: 'Nothing is blocked', emptyOther: 'No results',
     emptyMore: 'Press b, or Block above: type a part of a name or address, check the impact, and confirm.',

@@ -82,7 +82,7 @@ export const filters = {
   trafficTo: 'traffic to',
   list: (name: string) => `list ${name}`,
   from: (senders: string) => `no packets from ${senders}`,
-  newFrom: (senders: string) => `no new connections from ${senders}`,
+  newFrom: (senders: string) => `no incoming connections from ${senders}`,
   closedFor: (ports: string, senders: string) => `${ports} closed for ${senders}`,
   openFor: (ports: string, senders: string) => `${ports} open only to ${senders}`,
 };

@@ -77,7 +77,7 @@ export const filters: typeof english.filters = {
   trafficTo: 'трафик к',
   list: (name) => `список ${name}`,
   from: (senders) => `запрет пакетов (${senders})`,
-  newFrom: (senders) => `запрет новых соединений (${senders})`,
+  newFrom: (senders) => `запрет входящих соединений (${senders})`,
   closedFor: (ports, senders) => `${ports} закрыт для: ${senders}`,
   openFor: (ports, senders) => `${ports} открыт только для: ${senders}`,
 };
