@@ -25,7 +25,7 @@ func Wipe(dir, fleet string) (complete bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	data := []string{"audit", "evidence", "record",
+	data := []string{"audit", "evidence", "record", "list-history",
 		"apps/logs", "activity.json", "traffic.json", "usual.json", "crash.log", "crashes.json"}
 	if !keep {
 		data = append(data, replicatedDirs()...)
