@@ -71,6 +71,7 @@ func TestAListCutsItsPrefixesOnEveryNode(t *testing.T) {
 	}
 	f.Passing(append(append(append(append([]*probe.Flow{}, in4...), out4...), in6...), unblocked...))
 
+	began := time.Now()
 	putList(t, api, "198.51.100.0/24", v4.Addr.String())
 	block := l.blockList(t, node, "out")
 	silent(f, out4)
@@ -132,4 +133,21 @@ func TestAListCutsItsPrefixesOnEveryNode(t *testing.T) {
 	}
 	f.Passing(in6)
 	f.Lossless(unblocked)
+
+	// Each node says when the address was cut off, also the one whose agent was killed.
+	for name, c := range l.Clients {
+		l.Eventually(t, name+" has the address's history", func() error {
+			history, err := c.History(t.Context(), v4.Addr.String(), began)
+			var got []string
+			for _, m := range history.Items {
+				if m.Target != nil && m.Target.List == "feed" && m.At.After(began) {
+					got = append(got, m.Type)
+				}
+			}
+			if err == nil && (strings.Join(got, " ") != "list_left block_set list_entered" || len(history.ListGaps) > 0) {
+				err = fmt.Errorf("it is %q, with the gaps %v", got, history.ListGaps)
+			}
+			return err
+		})
+	}
 }

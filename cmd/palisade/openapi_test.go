@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 var update = flag.Bool("update", false, "write docs/openapi.json, and add to the lists of what is promised")
@@ -26,6 +27,9 @@ func withFeatures(t *testing.T, o api.Options) api.Options {
 		node := feature.Node{Now: time.Now, Extras: feature.Extras{feature.Responding{Steps: func() []feature.Step { return nil }}}}
 		if f.Name == "report" { // it keeps what it is sent on the node's disk
 			node.ID, node.DataDir, node.View, node.Watch = "n1", t.TempDir(), o.Backend.View, o.Backend.Watch
+		}
+		if f.Name == "timeline" { // a request brings the history of lists up to date
+			node = featuretest.Node(o.Backend, feature.Node{DataDir: t.TempDir()})
 		}
 		p := f.New(node)
 		o.Routes = append(o.Routes, p.Routes...)

@@ -22,6 +22,9 @@ func (m *Moment) absorb(earlier *Moment) bool {
 	if !alike || m.Event != earlier.Event || earlier.index != m.index && (m.Count == 0 || m.first.Sub(earlier.At) > bulkGap) {
 		return false
 	}
+	if !m.Until.Equal(earlier.Until) {
+		m.Until = time.Time{}
+	}
 	if m.Note != earlier.Note {
 		m.Note = ""
 	}

@@ -61,7 +61,7 @@ func TestABulkPauseIsTwoMoments(t *testing.T) {
 	}
 	b.Apply(pauses)
 	line, _ := b.get("group=true", "root")
-	if m := line.Items; m[0].Type != "block_lifted" || m[0].Count != 2 || m[1].Type != "exemption" || m[1].Count != 2 {
+	if m := line.Items; m[0].Type != "block_paused" || m[0].Count != 2 || m[1].Type != "exemption" || m[1].Count != 2 {
 		t.Errorf("got %s", summary(line))
 	}
 }

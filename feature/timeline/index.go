@@ -49,15 +49,17 @@ type window struct {
 
 // entry has the fields of a record's moment that subject.includes looks at.
 type entry struct {
-	seq                               uint64
+	seq, index                        uint64
 	at                                time.Time
 	actor, vm, owner, former, account string
 	target                            *wire.Target
-	senders                           *fsm.Senders
+	senders                           []*fsm.Senders
 }
 
 func entryOf(m *Moment) entry {
-	e := entry{seq: m.seq, at: m.At, actor: m.Actor, vm: m.VM, owner: m.Owner, former: m.Former, account: m.account, senders: m.senders}
+	e := entry{
+		seq: m.seq, index: m.index, at: m.At, actor: m.Actor, vm: m.VM, owner: m.Owner, former: m.Former, account: m.account, senders: m.senders,
+	}
 	if m.Target != nil {
 		e.target = new(*m.Target) // the original would keep the whole decoded record in memory
 	}
@@ -66,7 +68,8 @@ func entryOf(m *Moment) entry {
 
 func (e *entry) moment() Moment {
 	return Moment{
-		At: e.at, Actor: e.actor, VM: e.vm, Owner: e.owner, Former: e.former, account: e.account, Target: e.target, senders: e.senders,
+		Moment:  wire.Moment{At: e.at, Actor: e.actor, VM: e.vm, Owner: e.owner, Former: e.former, Target: e.target},
+		account: e.account, senders: e.senders,
 	}
 }
 
@@ -189,7 +192,7 @@ func (win *window) add(w *walk, line []byte, end uint64) error {
 	if moments := w.moments(r, line); len(moments) > 0 && !isBan {
 		win.entries = append(win.entries, entryOf(&moments[0])) // a record's moments have one subject
 		win.addActor(moments[0].Actor, r.Seq)
-		if senders := moments[0].senders; senders != nil {
+		for _, senders := range moments[0].senders {
 			win.senders += len(senders.Prefixes)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/palisade/palisade/feature/timeline/internal/listhistory"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -29,9 +30,10 @@ func TestTheKeysOfAWindowFindAllEntriesOfASubject(t *testing.T) {
 		s := subject{
 			given: true, vms: map[string]bool{pick(vm(), "other"): true}, has: map[string]bool{pick(vm(), "other"): true},
 			had: map[string]bool{pick(vm(), "other"): true}, account: pick(account(), ""),
-			lists:    map[string]bool{"bad": random.IntN(2) == 0},
 			prefixes: []netip.Prefix{netip.MustParsePrefix(pick("192.0.2.0/24", "198.51.100.0/24"))},
 		}
+		listed := []listhistory.Span{{Entries: s.prefixes[:random.IntN(2)]}}
+		s.lists = &listsThen{addresses: s.prefixes, histories: map[string]*listhistory.History{"bad": {Spans: listed}}}
 		s.accounts = map[string]bool{cmp.Or(s.account, account()): true}
 		included := func(win *window) (seqs []uint64, read int) {
 			for e := range win.entriesAbout(&s) {

@@ -13,50 +13,16 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// Moment is something that happened. Fields that do not apply to its type are absent.
+// Moment is a wire.Moment with the facts by which it is selected and grouped.
 type Moment struct {
-	ID     string       `json:"id" doc:"Number of its record in the audit log. If a record has several moments, a suffix tells them apart"`
-	At     time.Time    `json:"at"`
-	Type   string       `json:"type" enum:"incident_began,incident_ended,block_set,block_agreed,block_started,block_changed,block_lifted,block_ended,vm_new,vm_moved,vm_lost,vm_gone,problem,login,policy,second_address,dns,takeover,service,problem_over,agent_killed,no_quorum,node_joined,node_drained,node_undrained,node_retired,host,owner,exception,quota,quota_added,quota_reset,fixed,exemption,mail_sent,mail_failed"`
-	Actor  string       `json:"actor,omitempty" doc:"Who did it"`
-	VM     string       `json:"vm,omitempty" doc:"Id of the VM"`
-	Name   string       `json:"name,omitempty" doc:"Name of the VM, service or host"`
-	Block  string       `json:"block,omitempty" doc:"Id of the block"`
-	Target *wire.Target `json:"target,omitempty" doc:"Of the block"`
-	Kind   string       `json:"kind,omitempty" doc:"Of the block, incident or service, or the code of a problem. For a policy: proposed, acting, stopped or refused"`
-	Reason string       `json:"reason,omitempty" doc:"Of the block"`
-	Note   string       `json:"note,omitempty" hide:"viewer,billing" doc:"Of the block or exemption"`
-	// Incident is the id of the incident.
-	Incident string `json:"incident,omitempty"`
-	Node     string `json:"node,omitempty" doc:"Node where it happened, or to which the VM moved"`
-	Before   string `json:"before,omitempty" doc:"Node on which the VM was before, or from which another has taken over"`
-	From     string `json:"from,omitempty" doc:"Address from which somebody logged in"`
-	Text     string `json:"text,omitempty" doc:"Of a problem, or the subject of a mail"`
-	Event    string `json:"event,omitempty" enum:"began,changed,change_failed,transferred,ended" doc:"What has happened to the service, host, exception, exemption or quota"`
-	Policy   string `json:"policy,omitempty" doc:"Name of the policy"`
-	Step     int    `json:"step,omitempty" doc:"How many steps of the policy are taken"`
-	Address  string `json:"address,omitempty" doc:"The VM's second address. For dns it is missing if the name leads to the VM's own address again. For exception: the remote network"`
-	// Owner and Former are set for the type owner.
-	Owner  string    `json:"owner,omitempty" doc:"The VM's new account"`
-	Former string    `json:"former,omitempty" doc:"The VM's account before"`
-	Began  time.Time `json:"began,omitzero" doc:"Of a problem that is over, or of a time without quorum. For agent_killed: when it started again"`
-	Ended  time.Time `json:"ended,omitzero" doc:"Of a time without quorum"`
-	Count  int       `json:"count,omitempty" doc:"With group=true: for how many blocks of a bulk action it stands, if for several. The other fields are of the last one"`
-
-	IncidentKind string       `json:"incident_kind,omitempty" doc:"For a block of a policy: the kind of its incident"`
-	Bytes        uint64       `json:"bytes,omitempty" doc:"What a quota allows in each period, or what was added to it"`
-	Effect       *wire.Effect `json:"effect,omitempty" doc:"What the block does. For exception: only if its block is still known"`
-	What         string       `json:"what,omitempty" doc:"What the block does, in English; absent if it drops everything" example:"mail out closed"`
-
-	UnblockNote string          `json:"unblock_note,omitempty" hide:"viewer,billing" doc:"Why the block was lifted or unblocked"`
-	Exemption   *wire.Exemption `json:"exemption,omitempty" doc:"As it was then, without its note and its blocks"`
+	wire.Moment
 
 	seq     uint64
-	index   uint64        // of its log entry; with Count, of the earliest one
-	first   time.Time     // with Count: when the earliest one happened
-	account string        // of a service, or of an incident that is about all VMs of an account together
-	had     *wire.Tenancy // who had the VM then, nil if that is not known
-	senders *fsm.Senders  // of a filter
+	index   uint64         // of its log entry; with Count, of the earliest one
+	first   time.Time      // with Count: when the earliest one happened
+	account string         // of a service, or of an incident that is about all VMs of an account together
+	had     *wire.Tenancy  // who had the VM then, nil if that is not known
+	senders []*fsm.Senders // of a filter; after a change also its former ones
 }
 
 // head is what every record of the audit has.
@@ -124,7 +90,7 @@ func (w *walk) moments(r head, line []byte) []Moment {
 
 // moment returns the fields that every moment has.
 func (r head) moment() Moment {
-	return Moment{ID: strconv.FormatUint(r.Seq, 10), At: r.Time, Actor: r.Actor, seq: r.Seq, index: r.Index}
+	return Moment{Moment: wire.Moment{ID: strconv.FormatUint(r.Seq, 10), At: r.Time, Actor: r.Actor}, seq: r.Seq, index: r.Index}
 }
 
 // moment returns the moment that a record of the audit describes. counts is false if it describes none.
@@ -188,14 +154,20 @@ func (w *walk) setTenancy(m *Moment) {
 	}
 }
 
+// auditedBlock is a block as the audit has it.
+type auditedBlock struct {
+	state
+	fsm.AuditedTerms
+	StartsAt time.Time `json:"starts_at"`
+	Override struct {
+		GraceUntil time.Time `json:"grace_until"`
+	} `json:"override"`
+}
+
 func (m *Moment) ofBlock(r head, line []byte) {
 	var c struct {
-		Before *state
-		After  *struct {
-			state
-			fsm.AuditedTerms
-		}
-		Outcome string
+		Before, After *auditedBlock
+		Outcome       string
 	}
 	if json.Unmarshal(line, &c) != nil || c.Outcome != "done" || c.After == nil {
 		return
@@ -203,6 +175,11 @@ func (m *Moment) ofBlock(r head, line []byte) {
 	after := &c.After.state
 	c.After.AuditedTerms.Kind = fsm.Kind(after.Kind) // the field of state has got the value
 	m.setTerms(c.After.Terms())
+	if c.Before != nil && r.Action == "block.change" { // the change also concerns the senders that it has removed
+		if before := c.Before.Terms(); before.Senders() != nil {
+			m.senders = append(m.senders, before.Senders())
+		}
+	}
 	m.Block, m.Target, m.VM = r.Object, &after.Target, after.Target.Receiver().VM
 	m.Kind, m.Reason, m.Note = after.Kind, after.Reason, after.Note
 	m.setPolicy(after)
@@ -213,7 +190,11 @@ func (m *Moment) ofBlock(r head, line []byte) {
 		"block.add": "block_set", "block.start": "block_started", "block.change": "block_changed", "block.lift": "block_lifted",
 		"block.end": "block_ended",
 	}[r.Action]
-	if m.Type == "block_set" && after.State == string(fsm.BlockPending) {
+	switch {
+	case after.State != string(fsm.BlockPending):
+	case m.Type == "block_lifted" && !c.After.Override.GraceUntil.IsZero():
+		m.Type, m.Until = "block_paused", c.After.StartsAt
+	case m.Type == "block_set", m.Type == "block_lifted": // the latter if a wrong clock had started the block early
 		m.Type = "block_agreed"
 	}
 	// An exempt sender has the moments of its exemption. The filter's change would be in the history of every VM.
@@ -237,7 +218,10 @@ func changesExceptions(line []byte) bool {
 func (m *Moment) setTerms(t fsm.Terms) {
 	b := fsm.Block{Terms: t}
 	effect, what := api.EffectOf(&b)
-	m.Effect, m.senders = &effect, b.Senders()
+	m.Effect = &effect
+	if b.IsFilter() {
+		m.senders = []*fsm.Senders{b.Senders()}
+	}
 	if b.Shape() != fsm.ShapeDrop || !b.ActsOn(fsm.Both) {
 		m.What = what
 	}

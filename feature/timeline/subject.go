@@ -19,7 +19,7 @@ type subject struct {
 	vms      map[string]bool // by id
 	accounts map[string]bool
 	prefixes []netip.Prefix
-	lists    map[string]bool // those that have one of the prefixes now; their earlier content is not known
+	lists    *listsThen
 	view     *fsm.View
 	actor    string
 
@@ -59,23 +59,13 @@ func subjectOf(ctx context.Context, f api.Fleet, in *listInput) (s subject, err 
 		}
 		s.addPrefix(v, p)
 	}
-	s.lists, s.had = listsWith(v, s.prefixes), map[string]bool{}
+	s.had = map[string]bool{}
 	if s.account != "" || s.address.IsValid() {
 		for _, vm := range f.Past().VMsOf(v, s.account, s.address) {
 			s.had[vm] = true
 		}
 	}
 	return s, nil
-}
-
-// listsWith returns the names of the lists that overlap one of the prefixes.
-func listsWith(v *fsm.View, prefixes []netip.Prefix) map[string]bool {
-	names := map[string]bool{}
-	for l := range v.Lists("") {
-		_, content, _ := v.List(l.Name)
-		names[l.Name] = slices.ContainsFunc(prefixes, content.Overlaps)
-	}
-	return names
 }
 
 // search adds the address, VMs or account that the text names. Any other text counts as the name of a person or program.
@@ -168,22 +158,33 @@ func (s *subject) includesVM(m *Moment) bool {
 	})
 }
 
-// isAmong reports whether the senders of a moment's filter include an address of the subject. An account is no sender.
+// isAmong reports whether the senders of a moment's filter included an address of the subject then.
 func (s *subject) isAmong(m *Moment) bool {
-	filter := &fsm.Block{Terms: fsm.Terms{From: m.senders}}
-	if s.account != "" {
-		return false
-	}
-	if s.address.IsValid() && s.view.NamesAddress(filter, s.address) {
-		return true
-	}
 	to := fsm.Target{AllVMs: true}
 	if m.Target != nil {
 		to = fsm.Target{AllVMs: m.Target.AllVMs, ToVM: m.Target.ToVM, ToAccount: m.Target.ToAccount}
 	}
+	return slices.ContainsFunc(m.senders, func(senders *fsm.Senders) bool {
+		return s.sendsTo(to, func(p netip.Prefix) bool {
+			if senders.List != "" {
+				return s.lists.entries(senders.List, m.At).Overlap(p)
+			}
+			return slices.ContainsFunc(senders.Prefixes, p.Overlaps)
+		})
+	})
+}
+
+// sendsTo reports whether the subject can reach a filter's target from an address that the filter names. An account is no sender.
+func (s *subject) sendsTo(to fsm.Target, named func(netip.Prefix) bool) bool {
+	if s.account != "" {
+		return false
+	}
+	if s.address.IsValid() && named(s.address) {
+		return true
+	}
 	for id := range s.vms {
 		vm, known := s.view.VM(id)
-		sends := func(p netip.Prefix) bool { return s.view.NamesAddress(filter, p) && s.view.MayReach(vm, p, to) }
+		sends := func(p netip.Prefix) bool { return s.view.MayReach(vm, p, to) && named(p) }
 		if known && slices.ContainsFunc(vm.AllAddresses(), sends) {
 			return true
 		}
@@ -212,7 +213,7 @@ func (s *subject) includes(m *Moment) bool {
 	case m.Target.Receiver().Account != "":
 		return s.accounts[m.Target.Receiver().Account]
 	case m.Target.List != "":
-		return s.lists[m.Target.List]
+		return len(s.lists.entries(m.Target.List, m.At)) > 0
 	}
 	p, err := netip.ParsePrefix(m.Target.Prefix)
 	if err != nil {

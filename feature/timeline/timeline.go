@@ -1,13 +1,13 @@
 // Package timeline tells what happened in a stretch of time: incidents, blocks, changes of VMs, nodes and apps, problems and logins. It
-// is a view of the audit, to which it adds what is wrong with nodes. It also keeps what the staff has marked as seen.
+// is a view of the audit, to which it adds what is wrong with nodes, and what lists had. It also keeps what the staff has marked as seen.
 package timeline
 
 import (
 	"context"
-	"strconv"
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/feature/timeline/internal/listhistory"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
@@ -23,15 +23,17 @@ func New() feature.Feature {
 	return feature.Feature{Name: "timeline", Commands: &commands{}, New: func(n feature.Node) feature.Parts {
 		m := &marker{node: n}
 		topic, answer := askRun.By(m.answer)
+		h := &handler{journal: listhistory.New(n)}
+		listsTopic, listsAnswer := askLists.By(h.answer)
 		return feature.Parts{
 			Routes: append(seenRoutes(), api.Get(
 				timelinePath, "timeline", "Say what happened: incidents, blocks, moves of VMs, problems and logins, the latest first",
-				fsm.ScopeViewer, new(index).list, wire.CodeAmbiguous,
+				fsm.ScopeViewer, h.list, wire.CodeAmbiguous,
 			)),
-			Loops:    []feature.Loop{{Name: "run marker", Run: m.Run}},
+			Loops:    []feature.Loop{{Name: "run marker", Run: m.Run}, {Name: "history of lists", Run: h.journal.Run}},
 			Leading:  []feature.Loop{{Name: "trouble of nodes", Run: (&witness{node: n}).Run}},
 			Reported: nodereport.Contribution{Sections: []nodereport.Section{runSection()}},
-			Answers:  map[string]fsm.Answerer{topic: answer},
+			Answers:  map[string]fsm.Answerer{topic: answer, listsTopic: listsAnswer},
 		}
 	}}
 }
@@ -46,23 +48,23 @@ type listInput struct {
 	Search  string `query:"search" maxLength:"255" doc:"Only what is about the VM, account, address or actor that this text names"`
 	Group   bool   `query:"group" doc:"The blocks of a bulk action are one moment, with a count"`
 	Limit   int    `query:"limit" minimum:"1" maximum:"1000" default:"100"`
-	Cursor  string `query:"cursor" maxLength:"20" doc:"Value of next in the page before"`
+	Cursor  string `query:"cursor" maxLength:"48" doc:"Value of next in the page before"`
 
 	Ban bans.Filter `query:"ban" enum:"true,false" doc:"true: only bans; false: everything else"`
 }
 
-// Timeline is the body of GET /v1/timeline.
-type Timeline struct {
-	Items []Moment `json:"items" nullable:"false" doc:"The latest first"`
-	Next  *string  `json:"next" doc:"For the parameter cursor; null at the end. A page can be short or empty before the end"`
-	// Since and Until are the ends of the whole stretch.
-	Since time.Time `json:"since"`
-	Until time.Time `json:"until"`
-
-	Incomplete bool `json:"incomplete,omitempty" doc:"This node's audit log lacks records of the time that this page covers"`
+// handler answers requests for the timeline.
+type handler struct {
+	index   index
+	journal *listhistory.Journal
 }
 
-func (x *index) list(ctx context.Context, f api.Fleet, in *listInput) (*feature.Output[Timeline], error) {
+// answer answers askLists. It claims nothing beyond the time of this node's state, which may lag.
+func (h *handler) answer(ctx context.Context, q listhistory.Question) *map[string]*listhistory.History {
+	return new(h.journal.Read(ctx, q, time.Time{}))
+}
+
+func (h *handler) list(ctx context.Context, f api.Fleet, in *listInput) (*feature.Output[wire.Timeline], error) {
 	now := time.Now().UTC()
 	since, err := readTime("since", in.Since, now)
 	if err != nil {
@@ -81,28 +83,48 @@ func (x *index) list(ctx context.Context, f api.Fleet, in *listInput) (*feature.
 	}
 	w := walk{audit: f.Audit(), view: f.View(), past: f.Past(), about: about, since: since, until: until, limit: in.Limit}
 	w.group, w.services, w.logins = in.Group, f.Services(), f.Needs(ctx, fsm.ScopeAuditor, "logins") == nil
-	w.index, w.bans = x, in.Ban
-	end := w.view.AuditHead().Seq
-	switch {
-	case in.Cursor != "":
-		if end, err = strconv.ParseUint(in.Cursor, 10, 64); err != nil {
-			return nil, api.RefuseField("query.cursor", in.Cursor, "is not a value of next in a response")
-		}
-		end = min(end, w.view.AuditHead().Seq)
-	case in.Until != "":
-		if end, err = w.lastUntil(ctx, end); err != nil {
-			return nil, unread(err)
-		}
+	w.index, w.bans = &h.index, in.Ban
+	begin, err := w.begin(ctx, in)
+	if err != nil {
+		return nil, err
 	}
-	next, err := w.back(ctx, end)
+	w.about.lists = listsOf(ctx, f, h.journal, &w.about, listhistory.Period{From: since, Until: until})
+	record, err := w.back(ctx, begin.record)
 	if err != nil {
 		return nil, unread(err)
 	}
-	out := Timeline{Items: w.items, Since: since, Until: until, Incomplete: w.incomplete}
-	if next > 0 {
-		out.Next = new(strconv.FormatUint(next, 10))
+	var ofLists []Moment
+	if in.Ban.Selects(false) {
+		ofLists = begin.remaining(w.about.lists.moments(&w.about), since)
 	}
-	return &feature.Output[Timeline]{Body: out}, nil
+	next, err := w.interleave(ctx, ofLists, record)
+	if err != nil {
+		return nil, unread(err)
+	}
+	out := wire.Timeline{Items: []wire.Moment{}, Next: next.text(), Since: since, Until: until, Incomplete: w.incomplete}
+	for _, m := range w.items {
+		out.Items = append(out.Items, m.Moment)
+	}
+	w.about.lists.addGaps(&out)
+	return &feature.Output[wire.Timeline]{Body: out}, nil
+}
+
+// begin returns where the requested page begins.
+func (w *walk) begin(ctx context.Context, in *listInput) (c cursor, err error) {
+	head := w.view.AuditHead().Seq
+	c = cursor{record: head, lists: w.until}
+	switch {
+	case in.Cursor != "":
+		if c, err = parseCursor(in.Cursor); err != nil {
+			return c, api.RefuseField("query.cursor", in.Cursor, "is not a value of next in a response")
+		}
+		c.record = min(c.record, head)
+	case in.Until != "":
+		if c.record, err = w.lastUntil(ctx, head); err != nil {
+			return c, unread(err)
+		}
+	}
+	return c, nil
 }
 
 func unread(err error) error {

@@ -20,13 +20,14 @@ import (
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
 // bed is a fleet in which things happen.
 type bed struct {
 	*apitest.Fleet
 	api.Past // has only Then and VMsOf
-	t        *testing.T
+	t        testing.TB
 	api      http.Handler
 	had      []wire.Tenancy
 }
@@ -51,14 +52,10 @@ func (b *bed) VMsOf(_ *fsm.View, account string, p netip.Prefix) (vms []string) 
 	return vms
 }
 
-func newBed(t *testing.T) *bed {
+func newBed(t testing.TB) *bed {
 	t.Helper()
 	b := &bed{Fleet: apitest.New(t, "n2"), t: t}
-	s, err := httpapi.New(api.Options{Backend: b, Routes: New().New(feature.Node{}).Routes, Past: b})
-	if err != nil {
-		t.Fatal(err)
-	}
-	b.api = s.Handler()
+	b.startNode()
 	b.Form()
 	b.RunVM("vm-1", "web", "n1", "192.0.2.7")
 	b.RunVM("vm-2", "db", "n1", "192.0.2.8")
@@ -66,7 +63,19 @@ func newBed(t *testing.T) *bed {
 	return b
 }
 
-func (b *bed) get(query string, token string) (out Timeline, status int) {
+// startNode serves the API from a node with an empty disk, which has only the present state. It does not watch the state.
+func (b *bed) startNode() feature.Parts {
+	b.t.Helper()
+	parts := New().New(featuretest.Node(b.Fleet, feature.Node{DataDir: b.t.TempDir()}))
+	s, err := httpapi.New(api.Options{Backend: b, Routes: parts.Routes, Past: b})
+	if err != nil {
+		b.t.Fatal(err)
+	}
+	b.api = s.Handler()
+	return parts
+}
+
+func (b *bed) get(query string, token string) (out wire.Timeline, status int) {
 	b.t.Helper()
 	r := httptest.NewRequestWithContext(b.t.Context(), http.MethodGet, "/v1/timeline?"+query, nil)
 	r.Header.Set("Authorization", "Bearer "+apitest.Tokens()[token])
@@ -81,7 +90,7 @@ func (b *bed) get(query string, token string) (out Timeline, status int) {
 }
 
 // summary returns the timeline in short, the oldest first.
-func summary(tl Timeline) string {
+func summary(tl wire.Timeline) string {
 	var out []string
 	for _, m := range tl.Items {
 		words := slices.DeleteFunc([]string{m.Type, m.Name, m.Block, m.Incident, m.Before, m.Node}, func(s string) bool { return s == "" })
@@ -157,7 +166,7 @@ func TestTheNightIsTold(t *testing.T) {
 		}
 	}
 
-	var pages []Moment
+	var pages []wire.Moment
 	for cursor := ""; ; {
 		page, _ := b.get("limit=4&cursor="+cursor, "root")
 		pages = append(pages, page.Items...)
@@ -166,7 +175,7 @@ func TestTheNightIsTold(t *testing.T) {
 		}
 		cursor = *page.Next
 	}
-	if got := summary(Timeline{Items: pages}); got != all {
+	if got := summary(wire.Timeline{Items: pages}); got != all {
 		t.Errorf("in pages: %q", got)
 	}
 	if m := pages[len(pages)-6]; m.Note != "scans" || m.Actor == "" {

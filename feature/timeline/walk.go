@@ -39,7 +39,7 @@ type walk struct {
 	limit        int
 
 	items      []Moment
-	incomplete bool // see Timeline.Incomplete
+	incomplete bool // see wire.Timeline.Incomplete
 	cost       int
 }
 
@@ -114,6 +114,7 @@ func (w *walk) candidatesAbout(win *window, begin, end uint64) (seqs []uint64) {
 			continue
 		}
 		m := e.moment()
+		m.At = w.view.CorrectedTime(e.index, e.at)
 		if byTenancy && w.about.mayHaveHad(e.vm) {
 			w.setTenancy(&m)
 		}
@@ -210,15 +211,21 @@ func (w *walk) lastUntil(ctx context.Context, head uint64) (uint64, error) {
 	}
 	var broken error
 	n := sort.Search(int(head), func(i int) bool {
-		later := true
-		err := w.audit.Read(ctx, uint64(i), func(line []byte) bool {
-			r, err := readHead(line)
-			broken = errors.Join(broken, err)
-			later = w.view.CorrectedTime(r.Index, r.Time).After(w.until)
-			return false
-		})
+		at, err := w.timeOf(ctx, uint64(i)+1)
 		broken = errors.Join(broken, err)
-		return later
+		return at.IsZero() || at.After(w.until)
 	})
 	return uint64(n), broken
+}
+
+// timeOf returns the time of the record with a number or, if that is missing, of the next one. It is zero if there is none.
+func (w *walk) timeOf(ctx context.Context, seq uint64) (at time.Time, err error) {
+	var broken error
+	err = w.audit.Read(ctx, seq-1, func(line []byte) bool {
+		var r head
+		r, broken = readHead(line)
+		at = w.view.CorrectedTime(r.Index, r.Time)
+		return false
+	})
+	return at, errors.Join(err, broken)
 }

@@ -1744,6 +1744,12 @@ export interface components {
             size: number;
             source?: components["schemas"]["ListSource"];
         };
+        ListGap: {
+            from: string;
+            list: string;
+            too_many?: boolean;
+            until: string;
+        };
         ListPatchRequest: {
             add?: string[];
             note?: string;
@@ -1966,6 +1972,7 @@ export interface components {
         Moment: {
             actor?: string;
             address?: string;
+            addresses?: string[];
             at: string;
             before?: string;
             began?: string;
@@ -1974,6 +1981,7 @@ export interface components {
             count?: number;
             effect?: components["schemas"]["Effect"];
             ended?: string;
+            entry?: string;
             /** @enum {string} */
             event?: "began" | "changed" | "change_failed" | "transferred" | "ended";
             exemption?: components["schemas"]["Exemption"];
@@ -1983,6 +1991,7 @@ export interface components {
             incident?: string;
             incident_kind?: string;
             kind?: string;
+            more_addresses?: number;
             name?: string;
             node?: string;
             note?: string;
@@ -1993,8 +2002,9 @@ export interface components {
             target?: components["schemas"]["Target"];
             text?: string;
             /** @enum {string} */
-            type: "incident_began" | "incident_ended" | "block_set" | "block_agreed" | "block_started" | "block_changed" | "block_lifted" | "block_ended" | "vm_new" | "vm_moved" | "vm_lost" | "vm_gone" | "problem" | "login" | "policy" | "second_address" | "dns" | "takeover" | "service" | "problem_over" | "agent_killed" | "no_quorum" | "node_joined" | "node_drained" | "node_undrained" | "node_retired" | "host" | "owner" | "exception" | "quota" | "quota_added" | "quota_reset" | "fixed" | "exemption" | "mail_sent" | "mail_failed";
+            type: "incident_began" | "incident_ended" | "block_set" | "block_agreed" | "block_started" | "block_changed" | "block_paused" | "block_lifted" | "block_ended" | "vm_new" | "vm_moved" | "vm_lost" | "vm_gone" | "problem" | "login" | "policy" | "second_address" | "dns" | "takeover" | "service" | "problem_over" | "agent_killed" | "no_quorum" | "node_joined" | "node_drained" | "node_undrained" | "node_retired" | "host" | "owner" | "exception" | "quota" | "quota_added" | "quota_reset" | "fixed" | "exemption" | "mail_sent" | "mail_failed" | "list_entered" | "list_left" | "list_had";
             unblock_note?: string;
+            until?: string;
             vm?: string;
             what?: string;
         };
@@ -3264,6 +3274,7 @@ export interface components {
         Timeline: {
             incomplete?: boolean;
             items: components["schemas"]["Moment"][];
+            list_gaps?: components["schemas"]["ListGap"][];
             next: string | null;
             since: string;
             until: string;
@@ -3896,7 +3907,7 @@ export const listedRecipeRate_unitValues: ReadonlyArray<FlattenedDeepRequired<co
 export const logLineFromValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["LogLine"]["from"]> = ["kernel", "agent"];
 export const migrationPhaseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Migration"]["phase"]> = ["arming", "armed", "live", "settled", "aborted"];
 export const momentEventValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["event"]> = ["began", "changed", "change_failed", "transferred", "ended"];
-export const momentTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["type"]> = ["incident_began", "incident_ended", "block_set", "block_agreed", "block_started", "block_changed", "block_lifted", "block_ended", "vm_new", "vm_moved", "vm_lost", "vm_gone", "problem", "login", "policy", "second_address", "dns", "takeover", "service", "problem_over", "agent_killed", "no_quorum", "node_joined", "node_drained", "node_undrained", "node_retired", "host", "owner", "exception", "quota", "quota_added", "quota_reset", "fixed", "exemption", "mail_sent", "mail_failed"];
+export const momentTypeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Moment"]["type"]> = ["incident_began", "incident_ended", "block_set", "block_agreed", "block_started", "block_changed", "block_paused", "block_lifted", "block_ended", "vm_new", "vm_moved", "vm_lost", "vm_gone", "problem", "login", "policy", "second_address", "dns", "takeover", "service", "problem_over", "agent_killed", "no_quorum", "node_joined", "node_drained", "node_undrained", "node_retired", "host", "owner", "exception", "quota", "quota_added", "quota_reset", "fixed", "exemption", "mail_sent", "mail_failed", "list_entered", "list_left", "list_had"];
 export const moveStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Move"]["state"]> = ["asked", "migrating", "done", "failed"];
 export const movePhasePhaseValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["MovePhase"]["phase"]> = ["arming", "armed", "live", "settled", "aborted"];
 export const namedPolicyModeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NamedPolicy"]["mode"]> = ["tell", "propose", "act"];
@@ -4173,6 +4184,7 @@ export type Link = components["schemas"]["Link"];
 export type LinkPeer = components["schemas"]["LinkPeer"];
 export type LinkRequest = components["schemas"]["LinkRequest"];
 export type List = components["schemas"]["List"];
+export type ListGap = components["schemas"]["ListGap"];
 export type ListPatchRequest = components["schemas"]["ListPatchRequest"];
 export type ListPrefixesRequest = components["schemas"]["ListPrefixesRequest"];
 export type ListProblem = components["schemas"]["ListProblem"];
