@@ -60,6 +60,8 @@ func (b *tab) blockFeed(l *rig.Rig, feeds string) {
 	if !blocked.NewOnly {
 		b.t.Errorf("the feed's block also cuts the VMs' own connections: %+v", blocked)
 	}
+	b.visit("/timeline?search=198.51.100.9")
+	b.until("Activity says when the address was added", says("main", "198.51.100.9 entered the list attackers. Block "+blocked.ID))
 }
 
 // blockCountry previews a country's feed at a wrong URL, cancels, reloads during a preview, and then blocks the right one.

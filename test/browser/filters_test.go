@@ -50,7 +50,7 @@ func TestSlowProtectionsAreNotWordedAsPunishments(t *testing.T) {
 		{"/blacklist/" + gate, "main .cols", "The gate", "Защита"},
 		{"/blacklist/" + allowed, "main .title", "open only to", "открыт только для"},
 		{"/blacklist/" + allowed, "main .cols", "Filter", "Фильтр"},
-		{"/timeline?search=guest2", "main", "to open ports of guest2", "порты открыты только"},
+		{"/timeline?search=guest2", "main", "tcp/22 open only to 192.0.2.0/24", "tcp/22 открыт только для: 192.0.2.0/24"},
 	} {
 		for lang, want := range map[string]string{"en": c.en, "ru": c.ru} {
 			b.js(fmt.Sprintf(`(localStorage.setItem('lang', %q), true)`, lang), new(bool))

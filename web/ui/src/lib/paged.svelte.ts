@@ -2,7 +2,7 @@ import { untrack } from 'svelte';
 import { Again } from './again';
 import { ApiError, get } from './api';
 import { onChange } from './live.svelte';
-import type { Page } from './types';
+import type { ListGap, Page } from './types';
 
 type Query = Record<string, string | number | boolean | undefined>;
 
@@ -19,6 +19,8 @@ export class Paged<T> {
   next = $state<string | null>(null);
   /** The node lacks some records of this history. */
   incomplete = $state(false);
+  /** The times for which this history does not know the content of lists. */
+  listGaps = $state.raw<ListGap[]>([]);
   /** The user has asked for more than the first page. */
   continued = false;
   error = $state.raw<ApiError | null>(null);
@@ -78,11 +80,12 @@ export class Paged<T> {
     const ctl = (this.ctl = new AbortController());
     this.busy = true;
     try {
-      const page = await get<Page<T> & { incomplete?: boolean }>(this.path, { ...this.query, limit, cursor }, { signal: ctl.signal });
+      const page = await get<Page<T> & { incomplete?: boolean; list_gaps?: ListGap[] }>(this.path, { ...this.query, limit, cursor }, { signal: ctl.signal });
       const items = this.kept(page.items);
       this.items = cursor ? this.joined(items) : items;
       this.next = page.next;
       this.incomplete = !!page.incomplete || (!!cursor && this.incomplete);
+      this.listGaps = [...(cursor ? this.listGaps : []), ...(page.list_gaps ?? [])];
       this.continued = !!cursor;
       this.total = page.total;
       this.error = null;

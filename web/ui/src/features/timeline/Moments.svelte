@@ -10,9 +10,11 @@
   import { clockTime, dayOf, utc } from '../../lib/time';
   import type { Moment } from '../../lib/types';
   import { en } from './en';
+  import { gapSentences } from './lists';
   import { authorOf, sentenceOf } from './sentence';
   import { SUBJECT } from './subject';
-  let { list }: { list: Paged<Moment> } = $props();
+  /** withGaps: the times for which lists are not known are named even before the last page. */
+  let { list, withGaps = false }: { list: Paged<Moment>; withGaps?: boolean } = $props();
   const x = $derived(own(en));
   const day = (m: Moment | undefined) => (m ? dayOf(m.at, language.lang) : '');
 </script>
@@ -41,6 +43,9 @@
 {#if list.next}<More {list} />
 {:else if list.incomplete}<p class="muted body">{x.incomplete}</p>
 {:else if list.loaded && !list.error && !list.items.length}<p class="muted body">{x.empty}</p>{/if}
+{#if withGaps || !list.next}
+  {#each gapSentences(list.listGaps) as gap, i (i)}<p class="muted gap" data-list-gap><Unbroken text={gap} /></p>{/each}
+{/if}
 
 <style>
   ol { padding: 6px 0; }
@@ -52,6 +57,7 @@
   .author { float: right; margin: 2px 0 0 10px; }
   .what { color: var(--text); }
   .body { padding: 14px; }
+  .gap { padding: 0 14px 14px; }
   time { flex: none; }
   li:has(:global(.long)) { flex-wrap: wrap; row-gap: 0; }
   .grow:has(:global(.long)) { flex-basis: 340px; }

@@ -7,7 +7,7 @@
   import { en } from './en';
   import Moments from './Moments.svelte';
   let { vm, account }: { vm?: string; account?: string } = $props();
-  const list = new Paged<Moment>('/v1/timeline', 4, () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.objects);
+  const list = new Paged<Moment>('/v1/timeline', 4, () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.objects + fleet.rev.lists);
   const [ofVM, ofAccount] = $derived([vm, account]); // a property counts as changed whenever the page has read its VM again
   $effect(() => void list.load({ vm: ofVM, account: ofAccount, since: '30d' }));
 </script>

@@ -18,7 +18,8 @@
   const until = $derived(q.get('until') ?? '');
   const search = $derived(q.get('search') ?? '');
   const withBans = $derived(isAddress(search));
-  const changes = () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.objects + fleet.rev.access + (withBans ? fleet.rev.bans : 0);
+  const changes = () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.objects + fleet.rev.access + (withBans ? fleet.rev.bans : 0)
+    + (search ? fleet.rev.lists : 0);
   const list = new Paged<Moment>('/v1/timeline', 200, changes);
   $effect(() => void list.load({ since, until, search, group: true, ban: withBans ? undefined : false }));
   const ranges = ['1h', '12h', '1d', '7d'];
@@ -62,7 +63,7 @@
     </div>
   {/if}
   <section class="panel">
-    {#if list.loaded}<Moments {list} />{:else}<Loading />{/if}
+    {#if list.loaded}<Moments {list} withGaps />{:else}<Loading />{/if}
   </section>
 </div>
 

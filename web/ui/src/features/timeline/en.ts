@@ -5,7 +5,6 @@ type Text = (why: string) => string;
 const blocked: Text = (why) => `${S} was blocked ${why}.`;
 const slowed: Text = (why) => `${S} was slowed down ${why}.`;
 const closed: Text = (why) => `Ports of ${S} were closed ${why}.`;
-const filtered: Text = (why) => `A filter was set ${why} to keep some senders away from ${S}.`;
 const changes = (noun: string): Record<string, Text> => ({
   block_agreed: (why) => `A ${noun} ${S} was scheduled ${why}.`, block_changed: (why) => `The ${noun} ${S} ${why} was changed.`,
   block_lifted: (why) => `The ${noun} ${S} ${why} was lifted.`, block_ended: (why) => `The ${noun} ${S} ${why} expired.`,
@@ -20,9 +19,8 @@ export const en = {
   set: {
     drop: blocked, reject: blocked, new_only: blocked, redirect: (why) => `${S} got the suspension page ${why}.`,
     limit: slowed, public_limit: slowed, ports: closed, public_ports: closed,
-    gate: (why) => `A gate was set ${why} to protect ${S}.`, keep_out: filtered, keep_out_new: filtered, keep_out_ports: filtered,
-    allow_only: (why) => `A filter was set ${why} to open ports of ${S} only to some senders.`,
-  } satisfies Record<Shape, Text> as Record<Shape, Text>,
+    gate: (why) => `A gate was set ${why} to protect ${S}.`,
+  } satisfies Record<Exclude<Shape, `keep_out${string}` | 'allow_only'>, Text> as Partial<Record<Shape, Text>>,
   changed: { cutOff: block, restriction: block, gate: changes('gate for'), filter: changes('filter for') },
   everyVM: 'every VM', because: (incident: string) => `because of “${incident}”`, byPolicy: (name: string) => `by the policy “${name}”`,
   began: (kind: string) => `The incident “${kind}” began on ${S}.`, over: (kind: string) => `The incident “${kind}” on ${S} is over.`,

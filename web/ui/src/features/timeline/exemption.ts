@@ -11,6 +11,11 @@ const en = {
   began: (cause: string, end: string) => `${S} was exempted from ${cause}${end && ` until ${end}`}.`,
   changed: (cause: string, end: string) => `The exemption of ${S} from ${cause} was changed${end && `; it ends ${end}`}.`,
   ended: (cause: string) => `The exemption of ${S} from ${cause} ended.`,
+  timeToPay: {
+    began: (end: string) => `${S} got time to pay until ${end}.`,
+    changed: (end: string) => `The time to pay of ${S} now ends ${end}.`,
+    ended: () => `The time to pay of ${S} ended.`,
+  },
   many: (n: number) => `${n} exemptions`,
   bulk: { began: `${S} were granted.`, changed: `${S} were changed.`, ended: `${S} ended.` },
   block: (id: string) => `block ${id}`,
@@ -28,6 +33,11 @@ const ru: typeof en = {
   began: (cause, end) => `Для ${S} сделано исключение из ${cause}${end && ` до ${end}`}.`,
   changed: (cause, end) => `Для ${S} изменено исключение из ${cause}${end && `; оно действует до ${end}`}.`,
   ended: (cause) => `Для ${S} закончилось исключение из ${cause}.`,
+  timeToPay: {
+    began: (end) => `Для ${S} дана отсрочка оплаты до ${end}.`,
+    changed: (end) => `Отсрочка оплаты для ${S} теперь действует до ${end}.`,
+    ended: () => `Отсрочка оплаты для ${S} закончилась.`,
+  },
   many: (n) => `Исключения (${n})`,
   bulk: { began: `${S} добавлены.`, changed: `${S} изменены.`, ended: `${S} закончились.` },
   block: (id) => `блокировки ${id}`,
@@ -61,5 +71,7 @@ export function exemptionSentence(m: Moment, e: Exemption): { text: string; subj
   const x = { en, ru }[language.lang];
   const event = m.event === 'began' || m.event === 'ended' ? m.event : 'changed';
   if (m.count) return { text: x.bulk[event], subject: x.many(m.count), to: '' };
-  return { text: x[event](causeOf(e, x), e.ends_at ? local(e.ends_at, language.lang) : '') };
+  const end = e.ends_at ? local(e.ends_at, language.lang) : '';
+  const isTimeToPay = e.from.reason === 'unpaid' && e.source === 'grant' && end !== '';
+  return { text: isTimeToPay ? x.timeToPay[event](end) : x[event](causeOf(e, x), end) };
 }

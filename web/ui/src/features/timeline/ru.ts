@@ -4,7 +4,6 @@ import { SUBJECT as S } from './subject';
 const blocked = (why: string) => `Трафик ${S} заблокирован ${why}.`;
 const slowed = (why: string) => `Скорость ${S} ограничена ${why}.`;
 const closed = (why: string) => `Порты ${S} закрыты ${why}.`;
-const filtered = (why: string) => `Для ${S} ${why} включён фильтр отправителей.`;
 const changes = (noun: string, a: string, expired: string): typeof en.changed.gate => ({
   block_agreed: (why) => `${noun} ${S} ${why} запланирован${a}.`,
   block_changed: (why) => `${noun} ${S} ${why} ${a ? 'изменена' : 'изменён'}.`,
@@ -20,8 +19,7 @@ const ru: typeof en = {
   set: {
     drop: blocked, reject: blocked, new_only: blocked, redirect: (why) => `Для ${S} включена заглушка ${why}.`,
     limit: slowed, public_limit: slowed, ports: closed, public_ports: closed,
-    gate: (why) => `Для ${S} включена защита ${why}.`, keep_out: filtered, keep_out_new: filtered, keep_out_ports: filtered,
-    allow_only: (why) => `Для ${S} ${why} включён фильтр: порты открыты только некоторым отправителям.`,
+    gate: (why) => `Для ${S} включена защита ${why}.`,
   },
   changed: { cutOff: block, restriction: block, gate: changes('Защита', 'а', 'истекла'), filter: changes('Фильтр для', '', 'истёк') },
   everyVM: 'всех машин', because: (incident) => `из-за инцидента «${incident}»`, byPolicy: (name) => `политика «${name}»`,

@@ -10,8 +10,10 @@ import { bytes, oneLine, short, targetOf, visible } from '../../lib/text';
 import { local } from '../../lib/time';
 import type { Moment } from '../../lib/types';
 import { who } from '../../lib/who';
+import { filterSet, paused, withTerms } from './blocks';
 import { en } from './en';
 import { exemptionSentence } from './exemption';
+import { listSentence } from './lists';
 
 /** An event as a sentence. */
 export interface Sentence {
@@ -31,6 +33,7 @@ export function sentenceOf(m: Moment): Sentence {
   const node = (id: string | undefined) => visible(id ?? '', 30);
   const line = (icon: IconName, look: string, text: string, more = '', note = ''): Sentence => ({ icon, look, text, more, note, ...subjectOf(m) });
   const incident = m.incident ? href('incidents', m.incident) : '';
+  const block = m.block ? href('blacklist', m.block) : '';
   const ofNode = (icon: IconName, look: string, text: string) => ({ ...line(icon, look, text), subject: m.node ?? '', to: href('nodes', m.node ?? '') });
   const at = (time: string | undefined) => local(time ?? '', language.lang);
   const problem = withoutCommands(t().errors.own?.problems[m.kind ?? ''] ?? visible(m.text ?? '', 300));
@@ -57,6 +60,12 @@ export function sentenceOf(m: Moment): Sentence {
       return line('mail', 'warn', x.mailFailed, '/messages', noteOf(m.text));
     case 'fixed':
       return line('user', 'warn', x.fixed, incident);
+    case 'list_entered':
+      return { ...line('plus', 'pending', '', block), ...listSentence(m, 'entered') };
+    case 'list_left':
+      return { ...line('minus', 'muted', '', block), ...listSentence(m, 'left') };
+    case 'list_had':
+      return { ...line('list', 'pending', '', block), ...listSentence(m, 'had') };
     case 'second_address':
       return line('move', 'move', x.second(m.address ?? '', node(m.node)));
     case 'dns':
@@ -95,18 +104,19 @@ export function sentenceOf(m: Moment): Sentence {
   }
   const kind = t().incidents.kinds[m.incident_kind ?? ''];
   const why = kind ? x.because(kind) : reasonOf(m.reason ?? '');
-  const text = (x.changed[wordingOf(m.effect)][m.type] ?? x.set[m.effect?.shape ?? 'drop'])(why);
+  const isPause = m.type === 'block_paused';
+  const text = isPause ? paused(m, why) : (x.changed[wordingOf(m.effect)][m.type] ?? x.set[m.effect?.shape ?? 'drop'] ?? filterSet)(why);
   const over = m.type === 'block_lifted' || m.type === 'block_ended';
   const began = m.type === 'block_set' || m.type === 'block_started';
   const { icon, look } = began ? markOf(m.effect)
     : over ? { icon: 'unlock' as const, look: 'ok' } : { icon: 'clock' as const, look: 'pending' };
   const note = noteOf(m.unblock_note ?? (m.policy || isAutomatic(m) ? '' : m.note));
-  const sentence = line(icon, look, text, href('blacklist', m.block ?? ''), note);
+  const sentence = line(icon, look, withTerms(text, m.effect), block, note);
   if (!m.count) return sentence;
   const state = { block_lifted: 'lifted', block_ended: 'ended' }[m.type as string] ?? 'all';
   const search = router.query.get('search') ?? '';
   const within = isAddress(search) ? `&search=${encodeURIComponent(search)}` : ''; // or the list would leave out bans
-  return { ...sentence, subject: x.blocks(m.count), to: `/blacklist?state=${state}&reason=${encodeURIComponent(m.reason ?? '')}${within}`, text: x.bulk(m.type, why), more: '' };
+  return { ...sentence, subject: x.blocks(m.count), to: `/blacklist?state=${state}&reason=${encodeURIComponent(m.reason ?? '')}${within}`, text: isPause ? text : x.bulk(m.type, why), more: '' };
 }
 
 function subjectOf(m: Moment): Pick<Sentence, 'subject' | 'to'> {
