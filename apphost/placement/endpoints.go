@@ -1,11 +1,13 @@
 package placement
 
 import (
+	"context"
 	"encoding/json"
 	"maps"
 	"net/netip"
 	"os"
 	"path/filepath"
+	"time"
 
 	"github.com/palisade/palisade/internal/util/files"
 )
@@ -47,4 +49,18 @@ func (f *proxies) saveEndpoints() {
 		return
 	}
 	f.saved = now
+}
+
+// resetSilent lets backs and linked nodes connect again whose clocks were set back.
+func (f *proxies) resetSilent(ctx context.Context, now time.Time) {
+	f.lock.Lock()
+	defer f.lock.Unlock()
+	for id, p := range f.open {
+		if p.link == nil {
+			continue
+		}
+		if err := p.link.ResetSilent(ctx, now); err != nil {
+			f.log.Warn("look for app hosts that have gone silent", "place", id, "err", err)
+		}
+	}
 }

@@ -114,6 +114,7 @@ func (f *proxies) run(ctx context.Context) {
 		case <-f.wake:
 		case now := <-tick.C:
 			f.saveEndpoints()
+			f.resetSilent(ctx, now)
 			if now.Sub(applied) < applyEvery {
 				continue
 			}

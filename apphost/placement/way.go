@@ -23,6 +23,9 @@ const (
 	// maxHandshakeAge is how old the last handshake can be in a tunnel that works: handshakes are 2 minutes apart.
 	maxHandshakeAge = 200 * time.Second
 	explainEvery    = 30 * time.Second
+	// pingSingleEvery is how often a container pings its only front. If that front has lost the session, WireGuard begins a new handshake 15
+	// seconds after an unanswered ping. Keepalives need no answer, so with them alone it would wait for two minutes.
+	pingSingleEvery = 10 * time.Second
 )
 
 // ways connects a container with its fronts. The container reaches the internet through one of them. When that front goes silent, another
@@ -75,14 +78,15 @@ func hosts(addresses []netip.Addr) []netip.Prefix {
 
 // watch pings the fronts until ctx ends, and changes the way to the internet if need be.
 func (w *ways) watch(ctx context.Context) {
-	for loop.Sleep(ctx, pingEvery-pingWait) {
+	for pinged := (time.Time{}); loop.Sleep(ctx, pingEvery-pingWait); {
 		w.lock.Lock()
 		fronts := w.fronts
 		w.lock.Unlock()
-		if len(fronts) < 2 { // there is no other way
+		if len(fronts) < 2 && time.Since(pinged) < pingSingleEvery { // there is no other way
 			loop.Sleep(ctx, pingWait)
 			continue
 		}
+		pinged = time.Now()
 		addresses := make([]netip.Addr, len(fronts))
 		for i, f := range fronts {
 			addresses[i] = f.Addresses[0]

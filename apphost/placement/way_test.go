@@ -85,13 +85,17 @@ func call(t *testing.T, container nstest.NS) (net.Conn, string) {
 	return c, line
 }
 
-func TestAnotherFrontBecomesTheWayOut(t *testing.T) {
-	host, container := nstest.New(t), nstest.New(t)
+// watched connects a container with fronts of these names, and watches its ways until the test ends.
+func watched(t *testing.T, host, container nstest.NS, names ...string) *ways {
+	t.Helper()
 	key, err := hostapi.NewPrivateKey()
 	if err != nil {
 		t.Fatal(err)
 	}
-	fronts := []hostapi.FrontPeer{testProxy(t, "A", host, 1, hostapi.Public(key)), testProxy(t, "B", host, 2, hostapi.Public(key))}
+	var fronts []hostapi.FrontPeer
+	for i, name := range names {
+		fronts = append(fronts, testProxy(t, name, host, i+1, hostapi.Public(key)))
+	}
 	w := &ways{log: slog.Default()}
 	if err := host.Do(func() (err error) {
 		w.link, err = tunnel.Open(tunnel.Options{
@@ -106,11 +110,22 @@ func TestAnotherFrontBecomesTheWayOut(t *testing.T) {
 	if err := w.set(fronts); err != nil {
 		t.Fatal(err)
 	}
-	ctx, cancel := context.WithCancel(t.Context())
 	var watching sync.WaitGroup
-	defer watching.Wait() // before the tunnel is closed
-	defer cancel()
-	watching.Go(func() { w.watch(ctx) })
+	t.Cleanup(watching.Wait) // before the tunnel is closed
+	watching.Go(func() { w.watch(t.Context()) })
+	return w
+}
+
+// TestAnIdleContainerPingsItsOnlyFront: otherwise WireGuard would not notice that the front has lost the session.
+func TestAnIdleContainerPingsItsOnlyFront(t *testing.T) {
+	const handshakeResponse = 92 // bytes
+	w := watched(t, nstest.New(t), nstest.New(t), "A")
+	wait.Until(t, "the front answers a ping", func() bool { return w.link.Peers()[w.fronts[0].Key].Received > handshakeResponse })
+}
+
+func TestAnotherFrontBecomesTheWayOut(t *testing.T) {
+	host, container := nstest.New(t), nstest.New(t)
+	watched(t, host, container, "A", "B")
 	var c net.Conn
 	through := ""
 	wait.Until(t, "the app reaches the internet", func() bool { c, through = call(t, container); return through != "" })

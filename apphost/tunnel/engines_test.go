@@ -1,7 +1,9 @@
 package tunnel_test
 
 import (
+	"net/netip"
 	"os/exec"
+	"strconv"
 	"strings"
 	"testing"
 
@@ -22,17 +24,38 @@ func (e engine) options(o tunnel.Options) tunnel.Options {
 	return o.InProcess()
 }
 
-// withEngines runs a test with wireguard-go at both ends. Where the kernel has WireGuard, the test also runs with the kernel's at either
-// end and at both.
-func withEngines(t *testing.T, test func(t *testing.T, front, back engine)) {
+// setup has the engines of both ends, and the beginning of their addresses on the wire between them.
+type setup struct {
+	front, back engine
+	network     string
+}
+
+// address returns the address of a machine on the wire. The front is number 1.
+func (s setup) address(number int) netip.Addr {
+	return netip.MustParseAddr(s.network + strconv.Itoa(number))
+}
+
+// onWire returns the arguments of "ip addr" for that address.
+func (s setup) onWire(number int) string {
+	if s.address(number).Is6() {
+		return s.address(number).String() + "/64 dev wire nodad"
+	}
+	return s.address(number).String() + "/24 dev wire"
+}
+
+// withEngines runs a test over IPv4 and IPv6, with wireguard-go at both ends. Where the kernel has WireGuard, the test also runs with the
+// kernel's at either end and at both.
+func withEngines(t *testing.T, test func(t *testing.T, s setup)) {
 	t.Helper()
 	engines := []engine{{name: "program"}}
 	if hasWireGuard(t) {
 		engines = append(engines, engine{name: "kernel", kernel: true})
 	}
-	for _, front := range engines {
-		for _, back := range engines {
-			t.Run(front.name+"-"+back.name, func(t *testing.T) { test(t, front, back) })
+	for family, network := range map[string]string{"IPv4": "192.0.2.", "IPv6": "2001:db8::"} {
+		for _, front := range engines {
+			for _, back := range engines {
+				t.Run(family+"/"+front.name+"-"+back.name, func(t *testing.T) { test(t, setup{front, back, network}) })
+			}
 		}
 	}
 }
@@ -47,10 +70,13 @@ func hasWireGuard(t *testing.T) bool {
 //test:long it boots a kernel under emulation
 //test:norace it runs under emulation
 func TestSlowDebiansKernel(t *testing.T) {
-	out := nstest.Debian{Modules: []string{"tun"}}.Run(t, "^(TestAContainerReachesOnlyItsTunnel|TestATunnelOutlastsChanges)$")
-	for _, ends := range []string{"kernel-kernel", "kernel-program", "program-kernel"} {
-		if strings.Count(out, "/"+ends+" (") != 2 {
-			t.Errorf("not all tests have run with %s:\n%s", ends, out)
+	tests := []string{"TestAContainerReachesOnlyItsTunnel", "TestATunnelOutlastsChanges", "TestAFrontTakesHandshakesFromThePastAfterSilence"}
+	out := nstest.Debian{Modules: []string{"tun"}, OwnClock: true}.Run(t, "^("+strings.Join(tests, "|")+")$")
+	for _, family := range []string{"IPv4", "IPv6"} {
+		for _, ends := range []string{"kernel-kernel", "kernel-program", "program-kernel"} {
+			if strings.Count(out, "/"+family+"/"+ends+" (") != len(tests) {
+				t.Errorf("not all tests have run with %s over %s:\n%s", ends, family, out)
+			}
 		}
 	}
 }

@@ -6,8 +6,8 @@ import (
 )
 
 func TestABackGoesOnWithANewAddress(t *testing.T) {
-	withEngines(t, func(t *testing.T, atFront, atBack engine) {
-		e := connect(t, atFront, atBack)
+	withEngines(t, func(t *testing.T, s setup) {
+		e := connect(t, s)
 		set(t, e.b, e.peerOfBack())
 		ping := func(when string) {
 			if answered, err := e.b.Ping(t.Context(), []netip.Addr{netip.MustParseAddr("10.77.0.1")}, patience); len(answered) == 0 {
@@ -15,8 +15,8 @@ func TestABackGoesOnWithANewAddress(t *testing.T) {
 			}
 		}
 		ping("with the first address")
-		e.host.IP("addr del 192.0.2.2/24 dev wire")
-		e.host.IP("addr add 192.0.2.3/24 dev wire")
+		e.host.IP("addr del " + s.onWire(2))
+		e.host.IP("addr add " + s.onWire(3))
 		ping("with the second address")
 	})
 }

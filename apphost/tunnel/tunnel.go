@@ -84,6 +84,7 @@ type Tunnel struct {
 	lock  sync.Mutex
 	peers map[hostapi.Key]Peer
 	last  map[hostapi.Key]PeerState // what Peers has last returned
+	heard map[hostapi.Key]reception // see ResetSilent
 }
 
 // Open creates the device, with its addresses and routes. The tunnel works until Close. If this process crashes, a device in the namespace
@@ -138,6 +139,10 @@ func (t *Tunnel) Peers() map[hostapi.Key]PeerState {
 	t.lock.Lock() // while SetPeers runs, the kernel's list could lack peers
 	defer t.lock.Unlock()
 	if all, err := t.engine.peers(); err == nil {
+		for key, s := range all {
+			s.Sent, s.Received = s.Sent+t.heard[key].earlierSent, s.Received+t.heard[key].earlierReceived
+			all[key] = s
+		}
 		t.last = all
 	}
 	return t.last // also after an error: if totals fell to 0 and came back, they would be billed twice
@@ -155,6 +160,7 @@ func (t *Tunnel) SetPeers(peers []Peer) error {
 	for key := range t.peers {
 		if _, ok := wanted[key]; !ok {
 			changes = append(changes, change{Peer: Peer{Key: key}, remove: true})
+			delete(t.heard, key)
 		}
 	}
 	for _, p := range peers {

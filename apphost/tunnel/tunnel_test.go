@@ -50,24 +50,25 @@ func prefix(s string) netip.Prefix { return netip.MustParsePrefix(s) }
 
 // ends are a front and a host on one wire. The container behind the host has only its tunnel, which does not know the front yet.
 type ends struct {
+	setup                  setup
 	front, host, container nstest.NS
 	frontKey, backKey      *ecdh.PrivateKey
 	atFront                tunnel.Options
 	f, b                   *tunnel.Tunnel
 }
 
-func connect(t *testing.T, front, back engine) *ends {
+func connect(t *testing.T, s setup) *ends {
 	t.Helper()
-	e := &ends{front: nstest.New(t), host: nstest.New(t), container: nstest.NewContainer(t), frontKey: key(t), backKey: key(t)}
+	e := &ends{setup: s, front: nstest.New(t), host: nstest.New(t), container: nstest.NewContainer(t), frontKey: key(t), backKey: key(t)}
 	e.front.IP("link add wire type veth peer name wire netns " + e.host.Name)
-	for ns, address := range map[nstest.NS]string{e.front: "192.0.2.1/24", e.host: "192.0.2.2/24"} {
-		ns.IP("addr add " + address + " dev wire")
+	for i, ns := range []nstest.NS{e.front, e.host} {
+		ns.IP("addr add " + s.onWire(i+1))
 		ns.IP("link set wire up")
 	}
-	e.atFront = front.options(tunnel.Options{Name: "app1", Key: e.frontKey, Port: 51820,
+	e.atFront = s.front.options(tunnel.Options{Name: "app1", Key: e.frontKey, Port: 51820,
 		Addresses: []netip.Prefix{prefix("10.77.0.1/24"), prefix("fd77::1/64")}})
 	e.f = open(t, e.front, e.atFront)
-	e.b = open(t, e.host, back.options(tunnel.Options{
+	e.b = open(t, e.host, s.back.options(tunnel.Options{
 		Name: "wg0", Namespace: "/run/netns/" + e.container.Name, Key: e.backKey,
 		Addresses: []netip.Prefix{prefix("10.77.0.2/24"), prefix("fd77::2/64")}, Gateway: true,
 	}))
@@ -80,7 +81,7 @@ func (e *ends) peerOfFront() tunnel.Peer {
 }
 
 func (e *ends) peerOfBack() tunnel.Peer {
-	return tunnel.Peer{Key: hostapi.Public(e.frontKey), Endpoint: netip.MustParseAddrPort("192.0.2.1:51820"),
+	return tunnel.Peer{Key: hostapi.Public(e.frontKey), Endpoint: netip.AddrPortFrom(e.setup.address(1), 51820),
 		Allowed: []netip.Prefix{prefix("0.0.0.0/0"), prefix("::/0")}}
 }
 
@@ -93,8 +94,8 @@ func set(t *testing.T, of *tunnel.Tunnel, peers ...tunnel.Peer) {
 
 func TestAContainerReachesOnlyItsTunnel(t *testing.T) { withEngines(t, reachesOnlyItsTunnel) }
 
-func reachesOnlyItsTunnel(t *testing.T, atFront, atBack engine) {
-	e := connect(t, atFront, atBack)
+func reachesOnlyItsTunnel(t *testing.T, s setup) {
+	e := connect(t, s)
 	front, host, container, f, b := e.front, e.host, e.container, e.f, e.b
 	set(t, b, e.peerOfBack())
 	for _, address := range []string{"10.77.0.2:5000", "[fd77::2]:5000"} {
@@ -121,14 +122,15 @@ func reachesOnlyItsTunnel(t *testing.T, atFront, atBack engine) {
 		}
 	}
 	var onHost net.Listener
+	hostPort := netip.AddrPortFrom(s.address(2), 5000).String()
 	if err := host.Do(func() (err error) {
-		onHost, err = net.Listen("tcp", "192.0.2.2:5000")
+		onHost, err = net.Listen("tcp", hostPort)
 		return err
 	}); err != nil {
 		t.Fatal(err)
 	}
 	defer onHost.Close()
-	if _, err := read(t, container, "192.0.2.2:5000", time.Second); err == nil {
+	if _, err := read(t, container, hostPort, time.Second); err == nil {
 		t.Error("the container reaches its host")
 	}
 	// The owner of the host limits what the app sends.
@@ -144,7 +146,7 @@ func reachesOnlyItsTunnel(t *testing.T, atFront, atBack engine) {
 	}
 
 	state := f.Peers()[hostapi.Public(e.backKey)]
-	if state.Handshake.IsZero() || state.Endpoint.Addr() != netip.MustParseAddr("192.0.2.2") || state.Received == 0 {
+	if state.Handshake.IsZero() || state.Endpoint.Addr() != s.address(2) || state.Received == 0 {
 		t.Errorf("the front does not know its peer's handshake, address or traffic: %+v", state)
 	}
 	set(t, f)
@@ -156,8 +158,8 @@ func reachesOnlyItsTunnel(t *testing.T, atFront, atBack engine) {
 // TestATunnelOutlastsChanges changes peers, ends connections of the container, and starts the front again after a crash.
 func TestATunnelOutlastsChanges(t *testing.T) { withEngines(t, outlastsChanges) }
 
-func outlastsChanges(t *testing.T, atFront, atBack engine) {
-	e := connect(t, atFront, atBack)
+func outlastsChanges(t *testing.T, s setup) {
+	e := connect(t, s)
 	frontAddress, backAddress, nobody := netip.MustParseAddr("10.77.0.1"), netip.MustParseAddr("10.77.0.2"), netip.MustParseAddr("10.77.0.9")
 	e.early(t)
 	var got []netip.Addr
@@ -209,7 +211,7 @@ func outlastsChanges(t *testing.T, atFront, atBack engine) {
 	}); err != nil {
 		t.Fatal(err)
 	}
-	if got := e.f.Peers()[back]; atFront.kernel && got.Received < after[back].Received {
+	if got := e.f.Peers()[back]; s.front.kernel && got.Received < after[back].Received {
 		t.Errorf("without its device, the counters have fallen to %+v, which is billed again when they return", got)
 	}
 	e.f.Close()
