@@ -122,4 +122,7 @@ type Chain struct {
 	Hook     string
 	Priority int32    // of the hook: chains with lower numbers come first. Blocks have -500.
 	Rules    []string // in order: `iifname "pv*" tcp flags syn tcp option maxseg size set 1390`. A packet that no rule decides about passes.
+	// Reroute gives a chain at the hook "output" of the family inet the type "route": if its rules change the addresses of a packet, the
+	// kernel looks up the route again.
+	Reroute bool
 }

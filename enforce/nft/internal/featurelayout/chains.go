@@ -138,6 +138,9 @@ func (known translator) add(to *ruleset.Table, f nfnetlink.Family, c *table.Chai
 			return fmt.Errorf("chain %s %s: hook %q: want one of %s", f, c.Name, c.Hook, hooks)
 		}
 		chain.Type, chain.Hook, chain.Priority, chain.Policy = "filter", hook, c.Priority, ruleset.PolicyAccept
+		if c.Reroute {
+			chain.Type = "route"
+		}
 	}
 	for _, text := range c.Rules {
 		if known[text] == nil {
