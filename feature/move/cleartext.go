@@ -139,6 +139,9 @@ func (m *mover) encrypt(ctx context.Context, l *state.StoredLink) error {
 
 // hintFor says what may keep the encrypted packets of an existing link from arriving.
 func (m *mover) hintFor(l *state.StoredLink) string {
+	if hint := m.routeHint(l); hint != "" {
+		return hint
+	}
 	s, _ := l.SideOf(m.node.ID)
 	far, known := m.node.View().Node(s.Far.Node)
 	if !known {
@@ -157,6 +160,17 @@ func hintInside(other string, l *state.StoredLink, far *fsm.Node) string {
 		return fmt.Sprintf(" (upgrade %s: its release leaves the tunnel to %s, whose peer is not known to be that node)", far.ID, other)
 	}
 	return fmt.Sprintf("%s; %s is not trusted, because its peer is not at an address of %s", firewallHint(l), other, far.ID)
+}
+
+// routeHint says which route WireGuard lacks for its first handshake, "" if it has one. The rules that route the handshake by its source
+// address see it only after a lookup without one.
+func (m *mover) routeHint(l *state.StoredLink) string {
+	s, _ := l.SideOf(m.node.ID)
+	if !m.kernel.RoutedOnlyBySource(s) {
+		return ""
+	}
+	return fmt.Sprintf(" (%s routes to %v only by source address; WireGuard also needs any route to it in the main table)",
+		m.node.ID, s.Far.Address)
 }
 
 func firewallHint(l *state.StoredLink) string {

@@ -1,6 +1,7 @@
 package move
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/hex"
@@ -37,7 +38,14 @@ func (m *mover) connect(ctx context.Context, l *state.StoredLink) error {
 	if err := m.passesFirewall(ctx, l); err != nil {
 		return err
 	}
-	return m.test(ctx, l)
+	if err := m.test(ctx, l); err != nil {
+		return err
+	}
+	if err := m.testFullSize(ctx, l, pathRounds/2); err != nil { // an arrival may have only two seconds
+		m.setWorks(l.Number, false)
+		return err
+	}
+	return nil
 }
 
 // store puts a new link into the replicated state if there is none to this node, or renews the existing one.
@@ -132,11 +140,11 @@ func (m *mover) testFrames(ctx context.Context, l *state.StoredLink) error {
 		heard, err := m.hearOnce(ctx, socket, l.Entry(), endOf(l.Number))
 		if heard {
 			if err = m.heardAtHome(ctx, l); err == nil {
-				m.setWorks(l.Number)
+				m.setWorks(l.Number, true)
 				return nil
 			}
 		} else if err == nil {
-			err = nothingArrivesHere(l)
+			err = m.nothingArrivesHere(l)
 		}
 		if last == nil || !m.outOfTime(ctx) { // prefer an earlier error to one that the timeout caused
 			last = err
@@ -155,7 +163,7 @@ func (m *mover) heardAtHome(ctx context.Context, l *state.StoredLink) error {
 	q := hearAtHome(l)
 	heard, err := m.arrives(ctx, l.Home.Node, q, func() error { return ether.Send(l.SegmentName(), q.Token.Frame) })
 	if err == nil && !heard {
-		return nothingArrivesAtHome(l)
+		return m.nothingArrivesAtHome(l)
 	}
 	return err
 }
@@ -169,17 +177,22 @@ func hearAtHome(l *state.StoredLink) protocol.HearQuestion {
 	return q
 }
 
-func nothingArrivesAtHome(l *state.StoredLink) error {
-	return fmt.Errorf("no packet from here arrives at UDP port %d of %s%s", l.Port, l.Home.Address, hintIfEncrypted(l))
+// lossError is the result of a test whose frames have not arrived. Other errors mean that a test has no result.
+type lossError string
+
+func (e lossError) Error() string { return string(e) }
+
+func (m *mover) nothingArrivesAtHome(l *state.StoredLink) error {
+	return lossError(fmt.Sprintf("no packet from here arrives at UDP port %d of %s%s", l.Port, l.Home.Address, m.hintIfEncrypted(l)))
 }
 
-func nothingArrivesHere(l *state.StoredLink) error {
-	return fmt.Errorf("no packet from UDP port %d of %s arrives here%s", l.Port, l.Home.Address, hintIfEncrypted(l))
+func (m *mover) nothingArrivesHere(l *state.StoredLink) error {
+	return lossError(fmt.Sprintf("no packet from UDP port %d of %s arrives here%s", l.Port, l.Home.Address, m.hintIfEncrypted(l)))
 }
 
-func hintIfEncrypted(l *state.StoredLink) string {
+func (m *mover) hintIfEncrypted(l *state.StoredLink) string {
 	if l.Encrypted.Any() {
-		return firewallHint(l)
+		return cmp.Or(m.routeHint(l), firewallHint(l))
 	}
 	return ""
 }

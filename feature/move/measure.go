@@ -3,7 +3,6 @@ package move
 import (
 	"cmp"
 	"context"
-	"net"
 
 	"github.com/palisade/palisade/feature/move/internal/ether"
 	"github.com/palisade/palisade/feature/move/internal/linkrules"
@@ -15,13 +14,17 @@ import (
 // usualMTU is the size of packets that a path is expected to take, unless more is known about it.
 const usualMTU = 1500
 
-// room returns the packet sizes of a link whose home is this node. Until they are measured, it assumes a path with usualMTU.
+// room returns the packet sizes of a link whose home is this node. Until they are measured, it assumes a path with usualMTU. They are
+// measured again when the MTU of the path changes.
 func (m *mover) room(ctx context.Context, l *state.StoredLink, existing topology.Interfaces) linkrules.Room {
 	m.mu.Lock()
 	r, measured := m.rooms[l.Number]
 	m.mu.Unlock()
 	measured = measured && r.Encrypted == l.Encrypted.Any()
-	if !measured && existing.Named[l.TunnelName()].HasCarrier() {
+	s, _ := l.SideOf(m.node.ID)
+	pathMTU, err := m.kernel.PathMTU(s)
+	outdated := !measured || err == nil && pathMTU != r.PathMTU
+	if outdated && existing.Named[l.TunnelName()].HasCarrier() {
 		m.tasks.Try(ctx, taskMeasure+l.ID(), func(ctx context.Context) error { return m.measure(ctx, l) })
 	}
 	if !measured {
@@ -46,17 +49,16 @@ func (m *mover) limit(tunnel string) int {
 // small packets pass; room then calls it again.
 func (m *mover) measure(ctx context.Context, l *state.StoredLink) error {
 	largest := ether.HeaderSize + l.MTU
-	intoTunnel := func(frame []byte) error {
-		return ether.Send(l.TunnelName(), func(net.HardwareAddr) []byte { return frame })
-	}
+	intoTunnel := func(frame []byte) error { return sendIntoTunnel(l, frame) }
 	if works, err := m.passes(ctx, l, rounds, ether.MinFrameSize, intoTunnel); !works {
 		return err
 	}
-	pathMTU, err := m.kernel.PathMTU(l.Away.Address)
+	s, _ := l.SideOf(m.node.ID)
+	pathMTU, err := m.kernel.PathMTU(s)
 	if err != nil {
 		return err
 	}
-	whole := false
+	r, whole := linkrules.Room{Encrypted: l.Encrypted.Any(), PathMTU: pathMTU}, false
 	if linkrules.SegmentSize(l, pathMTU) == 0 {
 		pathMTU = usualMTU
 		size := largest
@@ -67,7 +69,6 @@ func (m *mover) measure(ctx context.Context, l *state.StoredLink) error {
 			return err
 		}
 	}
-	r := linkrules.Room{Encrypted: l.Encrypted.Any()}
 	if !whole {
 		r.Segment = linkrules.SegmentSize(l, pathMTU)
 		r.Pieces, err = m.passes(ctx, l, pathRounds, largest, intoTunnel) // a wrong "no" would stall uploads
@@ -82,11 +83,12 @@ func (m *mover) measure(ctx context.Context, l *state.StoredLink) error {
 	return nil
 }
 
-// passes calls send with a test frame of the given size in bytes, and reports whether the away node of the link receives that frame.
+// passes calls send with a test frame of the given size in bytes, and reports whether the far end of the link receives that frame.
 func (m *mover) passes(ctx context.Context, l *state.StoredLink, attempts, size int, send func(frame []byte) error) (bool, error) {
 	q, frame := m.frameToFarEnd(l)
-	frame = append(frame, make([]byte, size-len(frame))...)
-	return within(attempts, func() (bool, error) { return m.arrives(ctx, l.Away.Node, q, func() error { return send(frame) }) })
+	s, _ := l.SideOf(m.node.ID)
+	frame = padded(frame, size)
+	return within(attempts, func() (bool, error) { return m.arrives(ctx, s.Far.Node, q, func() error { return send(frame) }) })
 }
 
 // allowFragments gives the filter to the tunnels in this node's bridges that need it, and takes it from the others.

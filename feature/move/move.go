@@ -117,6 +117,7 @@ func parts(m *mover, moves *migrate.Migrator) feature.Parts {
 	answer(protocol.AskHome.By(m.home))
 	answer(protocol.AskSend.By(m.send))
 	answer(protocol.AskHear.By(m.hear))
+	answer(protocol.AskFullSize.By(m.sendFullSize))
 	answer(protocol.AskTrial.By(m.answerTrial))
 	answer(protocol.AskSurvey.By(m.answerSurvey))
 	answer(protocol.AskLinks.By(m.states))

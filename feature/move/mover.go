@@ -93,10 +93,10 @@ func (m *mover) caughtUp() bool {
 	}
 }
 
-func (m *mover) setWorks(number uint32) {
+func (m *mover) setWorks(number uint32, works bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.working[number] = true
+	m.working[number] = works
 	loop.Wake(m.wake)
 }
 

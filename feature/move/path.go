@@ -1,9 +1,10 @@
 package move
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strings"
 	"sync"
@@ -23,7 +24,7 @@ const (
 	// pathRounds is how many test frames in a row must be lost before a path counts as broken. With fewer, a busy node could seem cut off.
 	pathRounds = 10
 	// pathTime limits one test.
-	pathTime = 4 * time.Second
+	pathTime = 6 * time.Second
 )
 
 // outage describes a path that carries no packets.
@@ -78,29 +79,36 @@ func (m *mover) watchPaths(ctx context.Context) error {
 
 // testPath returns in which direction frames are lost in a link. It returns "" if none are, or if the home node's agent can't be asked:
 // links work without it, and watchHomes notices a node that fails. If the test takes too long, the last result stays.
-//
-// The direction to this node needs a broadcast. So it is tested only if the link is silent: if its tunnel has received nothing since the
-// last test.
 func (m *mover) testPath(ctx context.Context, l *state.StoredLink, silent bool) (why string) {
-	ctx, cancel := context.WithTimeout(ctx, m.node.Distance.Sequence(pathTime, pathRounds))
+	ctx, cancel := context.WithTimeout(ctx, m.node.Distance.Sequence(pathTime, 2*pathRounds))
 	defer cancel()
-	q, frame := m.frameToFarEnd(l)
-	toHome := func() error { return ether.Send(l.TunnelName(), func(net.HardwareAddr) []byte { return frame }) }
-	lost := nothingArrivesAtHome(l)
-	heard, err := within(pathRounds, func() (bool, error) { return m.arrives(ctx, l.Home.Node, q, toHome) })
-	if heard && silent {
-		lost = nothingArrivesHere(l)
-		heard, err = m.hears(ctx, pathRounds, l.Entry(), endOf(l.Number))
+	err := m.testSmall(ctx, l, silent)
+	if err == nil {
+		err = m.testFullSize(ctx, l, pathRounds)
 	}
-	switch {
-	case heard:
-		return ""
-	case err == nil:
-		return lost.Error()
-	case m.outOfTime(ctx):
+	if loss, lost := errors.AsType[lossError](err); lost {
+		return loss.Error()
+	}
+	if err != nil && m.outOfTime(ctx) {
 		return m.brokenPath(l.Home)
 	}
 	return ""
+}
+
+// testSmall sends small frames through a link to this node, and returns a lossError if they do not arrive. A small frame to this node is a
+// broadcast. So it is sent only if the link is silent: if its tunnel has received nothing since the last test.
+func (m *mover) testSmall(ctx context.Context, l *state.StoredLink, silent bool) error {
+	intoTunnel := func(frame []byte) error { return sendIntoTunnel(l, frame) }
+	if heard, err := m.passes(ctx, l, pathRounds, ether.MinFrameSize, intoTunnel); !heard {
+		return cmp.Or(err, m.nothingArrivesAtHome(l))
+	}
+	if !silent {
+		return nil
+	}
+	if heard, err := m.hears(ctx, pathRounds, l.Entry(), endOf(l.Number)); !heard {
+		return cmp.Or(err, m.nothingArrivesHere(l))
+	}
+	return nil
 }
 
 // describe says which VMs a broken path cuts off, and why.

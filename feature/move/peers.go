@@ -52,17 +52,27 @@ func (m *mover) planPeers(view *fsm.View, all []state.StoredLink) peering {
 		if planned[s.Far.Node] || p.sources[s.Far.Address].IsValid() {
 			continue
 		}
-		pathMTU, err := m.kernel.PathMTU(s.Far.Address)
+		pathMTU, err := m.kernel.PathMTU(s)
 		if err != nil {
 			pathMTU = usualMTU // there is no route now
 		}
 		key, _ := state.KeyKind.Get(view, s.Far.Node)
 		planned[s.Far.Node], p.sources[s.Far.Address] = true, s.Near.Address
 		p.peers = append(p.peers, wireguard.Peer{
-			Key: key.Public, Endpoint: netip.AddrPortFrom(s.Far.Address, l.Port), MTU: pathMTU - state.WireGuardOverhead(s.Far.Address),
+			Key: key.Public, Endpoint: netip.AddrPortFrom(s.Far.Address, l.Port), MTU: peerMTU(s.Far.Address, pathMTU),
 		})
 	}
 	return p
+}
+
+// peerMTU returns the MTU of the route into WireGuard. VXLAN over IPv6 makes no fragments, so that route always has room for a packet of
+// linkrules.MinMTU. If the path is too narrow for that, WireGuard makes the fragments.
+func peerMTU(far netip.Addr, pathMTU int) int {
+	mtu := pathMTU - state.WireGuardOverhead(far)
+	if far.Is6() {
+		return max(mtu, linkrules.MinMTU+linkrules.VXLANOverhead(far))
+	}
+	return mtu
 }
 
 // setPeers configures WireGuard for the links and trials of this node, and closes its socket if there are none.

@@ -17,14 +17,32 @@ import (
 // frameToFarEnd returns a test frame for a link of this node, and the question that lets the far end listen for it. Neither the VM nor its
 // segment sees the frame.
 func (m *mover) frameToFarEnd(l *state.StoredLink) (protocol.HearQuestion, []byte) {
-	q, from, to := hearAtHome(l), byte(state.MACBridge), byte(state.MACTunnel)
+	q := hearAtHome(l)
 	if l.Home.Node == m.node.ID {
-		q = protocol.HearQuestion{Token: ether.NewToken(), Link: l.Number}
+		q.Link = l.Number
+	}
+	return q, m.testFrame(l, q.Token)
+}
+
+// testFrame returns the frame of frameToFarEnd with a given token.
+func (m *mover) testFrame(l *state.StoredLink, token ether.Token) []byte {
+	from, to := byte(state.MACBridge), byte(state.MACTunnel)
+	if l.Home.Node == m.node.ID {
 		from, to = state.MACGuest, state.MACBridge // VXLAN drops what seems to come from its own interface
 	}
-	frame := q.Token.Frame(state.HardwareAddr(l.Number, from))
+	frame := token.Frame(state.HardwareAddr(l.Number, from))
 	copy(frame, state.HardwareAddr(l.Number, to))
-	return q, frame
+	return frame
+}
+
+// padded returns a frame that is filled up to size bytes.
+func padded(frame []byte, size int) []byte {
+	return append(frame, make([]byte, max(size-len(frame), 0))...)
+}
+
+// sendIntoTunnel sends a frame through a link, on the way that the VM's frames take.
+func sendIntoTunnel(l *state.StoredLink, frame []byte) error {
+	return ether.Send(l.TunnelName(), func(net.HardwareAddr) []byte { return frame })
 }
 
 // sendWhole sends a frame from the home node through a link, but in clear text, and in a packet that no router may fragment.

@@ -154,8 +154,8 @@ func (m *mover) tryEncryption(ctx context.Context, node string) error {
 		case lost == pathRounds:
 			return missingWireGuardRule(&l, "INPUT -i", "iifname", "input")
 		case unanswered == handshakeRounds:
-			return fmt.Errorf("%w with %s succeeds; open UDP port %d between %v and %v in both directions",
-				errNoHandshake, node, l.Port, address, far.Address)
+			advice := fmt.Sprintf("; open UDP port %d between %v and %v in both directions", l.Port, address, far.Address)
+			return fmt.Errorf("%w with %s succeeds%s", errNoHandshake, node, cmp.Or(m.routeHint(&l), advice))
 		}
 	}
 }

@@ -40,6 +40,7 @@ type sites struct {
 	nodes                 map[string]nstest.NS
 	movers                map[string]*mover
 	router, vm, neighbour nstest.NS
+	at                    func(subnet, host int) string // an address between the nodes; a is in subnet 1, and the router is host 1
 }
 
 // secret is in each packet that the test sends through the link.
@@ -54,6 +55,7 @@ func newSites(t *testing.T, ipv6 bool) *sites {
 		form, suffix, family = "fd09:%d::%d", "/64 nodad", "ip6"
 	}
 	at := func(subnet, host int) string { return fmt.Sprintf(form, subnet, host) }
+	s.at = at
 	s.run(s.router, "sysctl", "-qw", "net.ipv4.ip_forward=1", "net.ipv6.conf.all.forwarding=1", "net.ipv6.conf.default.accept_dad=0")
 	for i, node := range []string{"a", "b"} {
 		ns := s.nodes[node]
@@ -77,6 +79,7 @@ func newSites(t *testing.T, ipv6 bool) *sites {
 		c.node.IP("link add tap0 up type veth peer name eth0 netns " + c.ns.Name)
 		c.ns.IP("link set eth0 up")
 		c.ns.IP("addr add 10.8.0." + strconv.Itoa(i+1) + "/24 dev eth0")
+		c.ns.IP("addr add fd08::" + strconv.Itoa(i+1) + "/64 dev eth0 nodad")
 	}
 	s.nodes["a"].IP("link set tap0 master br0")
 	s.run(s.router, "nft", "add table inet spy { counter read {}; counter fragments {}; chain seen { type filter hook forward priority 0; "+
@@ -145,7 +148,8 @@ func (s *sites) apply(e state.Encrypted) {
 		m.peers = ""
 		s.do(node, func() error {
 			ctx := s.t.Context()
-			pathMTU, err := m.kernel.PathMTU(s.link.Away.Address)
+			side, _ := s.link.SideOf(node)
+			pathMTU, err := m.kernel.PathMTU(side)
 			rooms := map[uint32]linkrules.Room{7: {Segment: linkrules.SegmentSize(&s.link, pathMTU)}}
 			return errors.Join(err, asInstalled(), m.setPeers(ctx, s.fleet.View(), all, topology.New(nil)),
 				m.table.Apply(ctx, linkrules.Tables(node, all, rooms, linkrules.Senders{})...), m.repair(netdev.Devices(node, all)))
@@ -194,16 +198,21 @@ func (s *sites) readable() int {
 // transfer sends bytes from the neighbour to the VM by TCP, and returns how long that took.
 func (s *sites) transfer(size int64) time.Duration {
 	s.t.Helper()
+	return s.transferTo(s.neighbour, s.vm, "10.8.0.2", size)
+}
+
+func (s *sites) transferTo(from, to nstest.NS, address string, size int64) time.Duration {
+	s.t.Helper()
 	var server *net.TCPListener
 	var client *net.TCPConn
-	err := s.vm.Do(func() (err error) {
-		server, err = net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(10, 8, 0, 2)})
+	err := to.Do(func() (err error) {
+		server, err = net.ListenTCP("tcp", &net.TCPAddr{IP: net.ParseIP(address)})
 		return err
 	})
 	if err == nil {
 		defer func() { _ = server.Close() }()
 		at, _ := server.Addr().(*net.TCPAddr)
-		err = s.neighbour.Do(func() (err error) { client, err = net.DialTCP("tcp", nil, at); return err })
+		err = from.Do(func() (err error) { client, err = net.DialTCP("tcp", nil, at); return err })
 	}
 	if err != nil {
 		s.t.Fatal(err)
@@ -219,7 +228,7 @@ func (s *sites) transfer(size int64) time.Duration {
 	_ = conn.SetDeadline(began.Add(wait.Patience))
 	go func() { _, _ = client.Write(data) }()
 	if n, err := io.CopyN(io.Discard, conn, size); err != nil {
-		s.t.Fatalf("%d of %d bytes arrived: %v", n, size, err)
+		s.t.Fatalf("%d of %d bytes arrived at %s: %v", n, size, address, err)
 	}
 	return time.Since(began)
 }
@@ -263,9 +272,10 @@ var both = state.Encrypted{Home: true, Away: true}
 //test:long it boots a kernel under emulation
 //test:norace it runs under emulation
 func TestSlowWireGuardOfDebiansKernel(t *testing.T) {
-	debian := nstest.Debian{Modules: []string{"veth", "nf_tables"}, Programs: []string{"ping", "wg", "nstat", "bridge"}}
+	debian := nstest.Debian{Modules: []string{"veth", "nf_tables"}, Programs: []string{"ping", "wg", "nstat", "bridge"}, OwnClock: true}
 	t.Log(debian.Run(t, "^(TestATrialNamesTheMissingRule|TestOnlyAWireGuardToTheFarNodeIsTrusted|"+
-		"TestALinkOutlastsAFarEndWithoutAPeer|TestTheRouterReadsNothing|TestWireGuardSharesThePort)$"))
+		"TestALinkOutlastsAFarEndWithoutAPeer|TestTheRouterReadsNothing|TestWireGuardSharesThePort|"+
+		"TestAnEncryptedLinkKeepsItsMTU|TestALinkFollowsRoutesBySource)$"))
 }
 
 func needWireGuard(t *testing.T) {
@@ -355,45 +365,55 @@ func TestTheRouterReadsNothing(t *testing.T) {
 
 func TestOnlyAWireGuardToTheFarNodeIsTrusted(t *testing.T) {
 	needWireGuard(t)
-	ns := nstest.New(t)
-	ns.IP("link add wg0 up type wireguard")
-	ns.IP("addr add 10.0.2.1/16 dev wg0")
-	m, f := pair{keys: "a b"}.away(t)
-	f.Apply(fsm.PutNode{Node: fsm.Node{ID: "a", Addresses: []netip.Addr{netip.MustParseAddr("192.0.2.1")}}})
-	for i, c := range []struct { // each adds a peer
-		endpoint, allowed string
-		trusted           bool
-	}{{"203.0.113.1:51820", "0.0.0.0/0", false}, {"192.0.2.1:51820", "10.0.1.0/24", true}, {"203.0.113.2:51820", "10.0.1.1/32", false}} {
-		key := strconv.Itoa(i+1) + strings.Repeat("A", 42) + "="
-		(&sites{t: t}).run(ns, "wg", "set", "wg0", "peer", key, "endpoint", c.endpoint, "allowed-ips", c.allowed)
-		l := linktest.LinkTo(7, "b", 1)
-		if err := ns.Do(func() error { return m.chooseEncryption(t.Context(), &l) }); err != nil || l.Encrypted.Both() == c.trusted {
-			t.Errorf("%+v: the link is encrypted: %+v, %v", c, l.Encrypted, err)
-		}
-	}
-	var hint string
-	_ = ns.Do(func() error { hint = m.hintFor(new(linktest.LinkTo(7, "b", 1))); return nil })
-	if !strings.Contains(hint, "upgrade a: its release leaves the tunnel to wg0") {
-		t.Errorf("the hint for an old far end is %q", hint)
+	for family, at := range map[string]struct{ home, away, network, node, all, subnet, stranger string }{
+		"IPv4": {"10.0.1.1", "10.0.2.1", "/16", "192.0.2.1", "0.0.0.0/0", "10.0.1.0/24", "203.0.113.1"},
+		"IPv6": {"fd00:1::1", "fd00:2::1", "/16 nodad", "2001:db8::1", "::/0", "fd00:1::/64", "2001:db8:1::1"},
+	} {
+		t.Run(family, func(t *testing.T) {
+			ns := nstest.New(t)
+			ns.IP("link add wg0 up type wireguard")
+			ns.IP("addr add " + at.away + at.network + " dev wg0")
+			m, f := pair{keys: "a b"}.away(t)
+			f.Apply(fsm.PutNode{Node: fsm.Node{ID: "a", Addresses: []netip.Addr{netip.MustParseAddr(at.node)}}})
+			link := linktest.LinkTo(7, "b", 1)
+			link.Home.Address, link.Away.Address = netip.MustParseAddr(at.home), netip.MustParseAddr(at.away)
+			for i, c := range []struct { // each adds a peer
+				endpoint, allowed string
+				trusted           bool
+			}{{at.stranger, at.all, false}, {at.node, at.subnet, true}, {at.stranger, at.home, false}} {
+				key, endpoint := strconv.Itoa(i+1)+strings.Repeat("A", 42)+"=", net.JoinHostPort(c.endpoint, "51820")
+				(&sites{t: t}).run(ns, "wg", "set", "wg0", "peer", key, "endpoint", endpoint, "allowed-ips", c.allowed)
+				l := link
+				if err := ns.Do(func() error { return m.chooseEncryption(t.Context(), &l) }); err != nil || l.Encrypted.Both() == c.trusted {
+					t.Errorf("%+v: the link is encrypted: %+v, %v", c, l.Encrypted, err)
+				}
+			}
+			var hint string
+			_ = ns.Do(func() error { hint = m.hintFor(&link); return nil })
+			if !strings.Contains(hint, "upgrade a: its release leaves the tunnel to wg0") {
+				t.Errorf("the hint for an old far end is %q", hint)
+			}
+		})
 	}
 }
 
 // TestALinkOutlastsAFarEndWithoutAPeer has a far end that leaves the link to the hoster's WireGuard, as release 0.11 does.
 func TestALinkOutlastsAFarEndWithoutAPeer(t *testing.T) {
 	needWireGuard(t)
-	s := newSites(t, false)
-	s.publishKeys()
-	s.apply(state.Encrypted{})
-	s.do("b", func() error {
-		return errors.Join(s.movers["b"].sharedPort.Apply(t.Context()), s.movers["b"].wireGuard.Stop())
+	withBothFamilies(t, func(t *testing.T, s *sites) {
+		s.publishKeys()
+		s.apply(state.Encrypted{})
+		s.do("b", func() error {
+			return errors.Join(s.movers["b"].sharedPort.Apply(t.Context()), s.movers["b"].wireGuard.Stop())
+		})
+		side, _ := s.link.SideOf("a")
+		if s.enters(sizeProbe, func(l *state.StoredLink, frame []byte) error { return sendEncrypted(l, side, frame) }) {
+			t.Error("the proof arrives, so the link would be encrypted")
+		}
+		if n := s.readable(); n != 20 {
+			t.Errorf("%d of 20 packets have passed in clear text", n)
+		}
 	})
-	side, _ := s.link.SideOf("a")
-	if s.enters(sizeProbe, func(l *state.StoredLink, frame []byte) error { return sendEncrypted(l, side, frame) }) {
-		t.Error("the proof arrives, so the link would be encrypted")
-	}
-	if n := s.readable(); n != 20 {
-		t.Errorf("%d of 20 packets have passed in clear text", n)
-	}
 }
 
 // TestReleaseCostOfEncryption logs how many instructions a TCP transfer takes on all hosts together. The VM's clock counts them.
@@ -460,6 +480,8 @@ func TestWireGuardSharesThePort(t *testing.T) {
 			side, _ := s.link.SideOf(node)
 			rules := linkrules.SharePort(64789, []uint16{4789}, map[netip.Addr]netip.Addr{side.Far.Address: side.Near.Address})
 			namespaceWith(t, []table.Table{rules}).ReloadRuleset()
+			s.run(s.nodes[node], "nft", "add table inet palisade_wireguard { chain out { type filter hook output priority -450; "+
+				"udp sport 64789 accept; }; }") // release 0.11 leaves a chain of this type
 			s.do(node, func() (err error) {
 				sockets[node], err = net.ListenUDP(network, &net.UDPAddr{Port: 64789})
 				return errors.Join(err, m.sharedPort.Apply(t.Context(), rules))
@@ -467,13 +489,23 @@ func TestWireGuardSharesThePort(t *testing.T) {
 			defer func() { _ = sockets[node].Close() }()
 		}
 		s.run(s.nodes["a"], "ping", "-c", "1", "-w", "30", "10.7.0.2") // VXLAN still gets its packets
-		if _, err := sockets["a"].WriteToUDPAddrPort([]byte{4, 0, 0, 0}, netip.AddrPortFrom(s.link.Away.Address, 4789)); err != nil {
-			t.Fatal(err)
+		arrives := func(messageType byte) {
+			t.Helper()
+			if _, err := sockets["a"].WriteToUDPAddrPort([]byte{messageType, 0, 0, 0}, netip.AddrPortFrom(s.link.Away.Address, 4789)); err != nil {
+				t.Fatal(err)
+			}
+			_ = sockets["b"].SetDeadline(time.Now().Add(wait.Patience))
+			_, from, err := sockets["b"].ReadFromUDPAddrPort(make([]byte, 100))
+			if err != nil || from.Addr().Unmap() != s.link.Home.Address || from.Port() != 4789 {
+				t.Fatalf("a packet from %v, %v; want one from port 4789 of %v", from, err, s.link.Home.Address)
+			}
 		}
-		_ = sockets["b"].SetDeadline(time.Now().Add(wait.Patience))
-		_, from, err := sockets["b"].ReadFromUDPAddrPort(make([]byte, 100))
-		if err != nil || from.Addr().Unmap() != s.link.Home.Address || from.Port() != 4789 {
-			t.Errorf("a packet from %v, %v; want one from port 4789 of %v", from, err, s.link.Home.Address)
-		}
+		const handshake, data = 1, 4
+		arrives(data)
+		s.routeBySource()
+		s.leadAstray(otherHost)
+		arrives(data)
+		s.leadAstray(linkHost)
+		arrives(handshake)
 	})
 }

@@ -2,6 +2,7 @@ package linkrules
 
 import (
 	"fmt"
+	"maps"
 	"net/netip"
 	"slices"
 
@@ -13,22 +14,37 @@ import (
 // port, and sends to a link's port. There its packets are told from VXLAN by their first byte, which is 1 to 4 instead of 8. They are
 // handed over after the node's firewall has seen them. They also get the link's port as their source, because WireGuard answers there.
 //
-// sources has the address that this node uses for each far end. WireGuard would choose one by the routes.
+// sources has the address that this node uses for each far end. Until a peer has answered, WireGuard routes its packets without a source
+// address, and takes the one that this route prefers. So the rules set the address, and route the packet again: the node may route by
+// source. The kernel does that only if the address changes, so handshakes first lose theirs.
 func SharePort(listen uint16, ports []uint16, sources map[netip.Addr]netip.Addr) table.Table {
 	const beforeConntrack, afterFirewalls = -450, 10000
 	in := table.Chain{Name: "in", Hook: "input", Priority: afterFirewalls}
-	for _, port := range slices.Compact(slices.Sorted(slices.Values(ports))) {
-		in.Rules = append(in.Rules, fmt.Sprintf("udp dport %d @th,64,8 <= 4 udp sport set %[1]d udp dport set %d", port, listen))
-	}
-	source := table.Chain{Name: "source"}
-	for far, near := range sources {
-		source.Rules = append(source.Rules, fmt.Sprintf("%s daddr %v %[1]s saddr != %[3]v %[1]s saddr set %[3]v", ipFamily(far), far, near))
-	}
-	slices.Sort(source.Rules)
-	out := table.Chain{Name: "out", Hook: "output", Priority: beforeConntrack, Rules: []string{
+	out := table.Chain{Name: "out", Hook: "output", Priority: beforeConntrack, Reroute: true, Rules: []string{
 		fmt.Sprintf("udp sport %d goto source", listen),
 	}}
-	return table.Table{Family: table.Inet, Chains: []table.Chain{source, in, out}}
+	for _, port := range slices.Compact(slices.Sorted(slices.Values(ports))) {
+		in.Rules = append(in.Rules, fmt.Sprintf("udp dport %d @th,64,8 <= 4 udp sport set %[1]d udp dport set %d", port, listen))
+		out.Rules = append(out.Rules, dropOwnTooBig(port))
+	}
+	handshakes := table.Chain{Name: "handshakes", Hook: "output", Priority: beforeConntrack - 1, Rules: []string{
+		fmt.Sprintf("udp sport %d @th,64,8 <= 3 goto no_source", listen),
+	}}
+	source, noSource := table.Chain{Name: "source"}, table.Chain{Name: "no_source"}
+	for _, far := range slices.SortedFunc(maps.Keys(sources), netip.Addr.Compare) {
+		family, unspecified := ipFamily(far), netip.PrefixFrom(far, 0).Masked().Addr()
+		source.Rules = append(source.Rules, fmt.Sprintf("%s daddr %v %[1]s saddr != %[3]v %[1]s saddr set %[3]v", family, far, sources[far]))
+		noSource.Rules = append(noSource.Rules, fmt.Sprintf("%s daddr %v %[1]s saddr set %[3]v", family, far, unspecified))
+	}
+	return table.Table{Family: table.Inet, Chains: []table.Chain{source, noSource, in, handshakes, out}}
+}
+
+// dropOwnTooBig returns a rule that drops the ICMPv6 message "packet too big" that the kernel sends to itself about a VXLAN packet. The
+// message has the MTU of the route into WireGuard, but the kernel would apply it to the route through the uplink, which has the same
+// destination. The next route into WireGuard would then be smaller again.
+func dropOwnTooBig(port uint16) string {
+	const quotedProtocol, quotedPort = "@th,112,8", "@th,400,16" // in the packet that follows the 8 bytes of ICMPv6
+	return fmt.Sprintf(`oifname "lo" icmpv6 type 2 %s 17 %s %d drop`, quotedProtocol, quotedPort, port)
 }
 
 func ipFamily(a netip.Addr) string {

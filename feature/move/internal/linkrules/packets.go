@@ -4,6 +4,7 @@ package linkrules
 import (
 	"fmt"
 	"maps"
+	"net/netip"
 	"slices"
 
 	"github.com/palisade/palisade/enforce/table"
@@ -16,18 +17,30 @@ const (
 	overhead4, overhead6 = 20 + 8 + 8 + 14, 40 + 8 + 8 + 14
 	// TCPHeaders is the length of the headers of IPv6 and TCP, which a segment size does not count.
 	TCPHeaders = 40 + 20
+	// MinMTU is the size of the packets that every link of IPv6 must carry. Senders can't be told to make smaller ones (RFC 8200).
+	MinMTU = 1280
 )
+
+// VXLANOverhead returns the bytes that a link to an address adds to each packet, without encryption.
+func VXLANOverhead(to netip.Addr) int {
+	if to.Is6() {
+		return overhead6
+	}
+	return overhead4
+}
+
+// Overhead returns the bytes that a link adds to each packet, with its encryption.
+func Overhead(l *state.StoredLink) int {
+	if l.Encrypted.Any() {
+		return VXLANOverhead(l.Home.Address) + state.WireGuardOverhead(l.Home.Address)
+	}
+	return VXLANOverhead(l.Home.Address)
+}
 
 // SegmentSize returns the largest TCP segment that passes a link in one packet, if the path takes packets of pathMTU bytes. It is 0 if all
 // packets of the VM fit.
 func SegmentSize(l *state.StoredLink, pathMTU int) int {
-	overhead := overhead4
-	if l.Home.Address.Is6() {
-		overhead = overhead6
-	}
-	if l.Encrypted.Any() {
-		overhead += state.WireGuardOverhead(l.Home.Address)
-	}
+	overhead := Overhead(l)
 	if pathMTU-overhead >= l.MTU {
 		return 0
 	}
@@ -39,6 +52,7 @@ type Room struct {
 	Segment   int  // the result of SegmentSize
 	Pieces    bool // larger packets pass in fragments
 	Encrypted bool // the link was encrypted when this was measured
+	PathMTU   int  // what the kernel knew of the path then
 }
 
 // Tables returns the rules for packets of links. rooms has the packet sizes of the links whose home is this node.

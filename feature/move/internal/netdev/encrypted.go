@@ -98,3 +98,12 @@ func (k Kernel) BehindRouter(to netip.Addr) bool {
 	routes, err := k.RouteGet(to.AsSlice())
 	return err == nil && len(routes) > 0 && (routes[0].Gw != nil || routes[0].Via != nil)
 }
+
+// RoutedOnlyBySource reports whether this node has a route to the far end of a link, but only for packets that have their source address.
+func (k Kernel) RoutedOnlyBySource(s state.Side) bool {
+	if _, err := k.RouteGet(s.Far.Address.AsSlice()); err == nil {
+		return false
+	}
+	_, err := k.PathMTU(s)
+	return err == nil
+}

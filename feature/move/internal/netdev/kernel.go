@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"net"
 	"net/netip"
+	"os"
+	"strconv"
 	"strings"
 
 	"github.com/vishvananda/netlink"
@@ -260,9 +262,21 @@ func (k Kernel) Carried(name string) (packets, bytes uint64, err error) {
 	return s.RxPackets + s.TxPackets, s.RxBytes + s.TxBytes, nil
 }
 
-// PathMTU returns the largest packet that this node sends to an address, in bytes. Somewhere on the path the limit may be lower.
-func (k Kernel) PathMTU(to netip.Addr) (int, error) {
-	routes, err := k.RouteGet(to.AsSlice())
+// PathMTU returns the largest packet that this node sends to the far end of a link, in bytes. Somewhere on the path the limit may be lower.
+func (k Kernel) PathMTU(s state.Side) (int, error) {
+	return k.routeMTU(s.Far.Address, &netlink.RouteGetOptions{SrcAddr: s.Near.Address.AsSlice()})
+}
+
+// VXLANMTU returns the largest VXLAN packet that this node's tunnel sends in one piece, before encryption.
+func (k Kernel) VXLANMTU(s state.Side) (int, error) {
+	if !s.Sends {
+		return k.PathMTU(s)
+	}
+	return k.routeMTU(s.Far.Address, &netlink.RouteGetOptions{SrcAddr: s.Near.Address.AsSlice(), OifIndex: state.WireGuardIndex})
+}
+
+func (k Kernel) routeMTU(to netip.Addr, options *netlink.RouteGetOptions) (int, error) {
+	routes, err := k.RouteGetWithOptions(to.AsSlice(), options)
 	if err != nil || len(routes) == 0 {
 		return 0, fmt.Errorf("route to %s: %w", to, errors.Join(err))
 	}
@@ -272,6 +286,12 @@ func (k Kernel) PathMTU(to netip.Addr) (int, error) {
 	out, err := k.LinkByIndex(routes[0].LinkIndex)
 	if err != nil {
 		return 0, fmt.Errorf("route to %s: %w", to, err)
+	}
+	if to.Is6() { // an interface can have a lower MTU for IPv6
+		text, _ := os.ReadFile("/proc/sys/net/ipv6/conf/" + out.Attrs().Name + "/mtu")
+		if mtu, err := strconv.Atoi(strings.TrimSpace(string(text))); err == nil {
+			return mtu, nil
+		}
 	}
 	return out.Attrs().MTU, nil
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"net/netip"
+	"slices"
 
 	"github.com/vishvananda/netlink"
 	"golang.org/x/sys/unix"
@@ -16,7 +17,7 @@ import (
 // are. All other packets between the nodes keep their way. Each route has the MTU of its path.
 const (
 	routeTable   = 4790
-	rulePriority = 899
+	rulePriority = 899 // unless a rule of the hoster makes it lower, see priorityAmong
 )
 
 func (d *Device) setRoutes(peers []Peer, only bool) error {
@@ -39,13 +40,17 @@ func (d *Device) setRoutes(peers []Peer, only bool) error {
 
 // setFamily sets the rule and the routes of an address family. want has the MTU of each route.
 func (d *Device) setFamily(family int, want map[netip.Addr]int, only bool) error {
-	rule := netlink.NewRule()
-	rule.Family, rule.Table, rule.Priority, rule.OifName = family, routeTable, rulePriority, state.WireGuardName
-	rules, err := netlink.RuleListFiltered(family, rule, netlink.RT_FILTER_TABLE)
+	all, err := netlink.RuleList(family)
 	if errors.Is(err, unix.EAFNOSUPPORT) || errors.Is(err, unix.EOPNOTSUPP) {
 		err = nil // a node without IPv6
 	}
-	if err != nil || len(rules)+len(want) == 0 {
+	var priorities []int // of our rules
+	for i := range all {
+		if all[i].Table == routeTable {
+			priorities = append(priorities, all[i].Priority)
+		}
+	}
+	if err != nil || len(priorities)+len(want) == 0 {
 		return err
 	}
 	has := map[netip.Addr]bool{}
@@ -65,7 +70,7 @@ func (d *Device) setFamily(family int, want map[netip.Addr]int, only bool) error
 		}
 		d.routes[to] = mtu
 		if !has[to] && to.Is6() {
-			if err := flushCachedRoutes(*rule); err != nil {
+			if err := flushCachedRoutes(family); err != nil {
 				return err
 			}
 		}
@@ -78,23 +83,46 @@ func (d *Device) setFamily(family int, want map[netip.Addr]int, only bool) error
 			delete(d.routes, to)
 		}
 	}
-	switch {
-	case len(rules) == 0:
-		return netlink.RuleAdd(rule)
-	case only && len(want) == 0:
-		return netlink.RuleDel(rule)
+	needed, priority := len(want) > 0 || !only, priorityAmong(family, all)
+	if needed && !slices.Contains(priorities, priority) {
+		if err := netlink.RuleAdd(ruleAt(family, priority)); err != nil {
+			return err
+		}
 	}
-	return nil
+	for _, p := range priorities {
+		if !needed || p != priority {
+			err = errors.Join(err, netlink.RuleDel(ruleAt(family, p)))
+		}
+	}
+	return err
+}
+
+// priorityAmong returns the priority for our rule. For IPv6, it must precede the hoster's rules, such as those that route by source: IPv6
+// takes a route through another interface even for a packet that is bound to ours.
+func priorityAmong(family int, rules []netlink.Rule) int {
+	priority := rulePriority
+	for i := range rules {
+		if r := &rules[i]; family == netlink.FAMILY_V6 && r.Table != routeTable && r.Priority > 0 {
+			priority = min(priority, r.Priority-1)
+		}
+	}
+	return priority
+}
+
+func ruleAt(family, priority int) *netlink.Rule {
+	rule := netlink.NewRule()
+	rule.Family, rule.Table, rule.Priority, rule.OifName = family, routeTable, priority, state.WireGuardName
+	return rule
 }
 
 // flushCachedRoutes adds a rule and removes it again. While an IPv6 route of ours is missing, tunnels cache one of the main table. A change
 // of the rules ends that, but a new route in another table does not.
-func flushCachedRoutes(rule netlink.Rule) error {
-	rule.Priority--
-	if err := netlink.RuleAdd(&rule); err != nil && !errors.Is(err, unix.EEXIST) {
+func flushCachedRoutes(family int) error {
+	rule := ruleAt(family, rulePriority+1)
+	if err := netlink.RuleAdd(rule); err != nil && !errors.Is(err, unix.EEXIST) {
 		return err
 	}
-	return netlink.RuleDel(&rule)
+	return netlink.RuleDel(rule)
 }
 
 func routeTo(to netip.Addr, mtu int) *netlink.Route {

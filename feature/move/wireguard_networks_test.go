@@ -1,0 +1,129 @@
+package move
+
+import (
+	"fmt"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/palisade/palisade/feature/move/internal/linkrules"
+	"github.com/palisade/palisade/feature/move/internal/state"
+)
+
+// The last numbers of the two addresses that each node of sites has.
+const linkHost, otherHost = 2, 3
+
+func (s *sites) family() string {
+	if s.link.Home.Address.Is6() {
+		return "-6"
+	}
+	return "-4"
+}
+
+// routeBySource gives each node's address for links a routing table of its own. The rule precedes those of Palisade.
+func (s *sites) routeBySource() {
+	s.t.Helper()
+	for i, node := range []string{"a", "b"} {
+		s.nodes[node].IP("route add default via " + s.at(i+1, 1) + " table 100")
+		s.nodes[node].IP(s.family() + " rule add from " + s.at(i+1, linkHost) + " lookup 100 priority 100")
+	}
+}
+
+// leadAstray makes the nodes' main tables lead to a router that does not exist, and prefer one of their addresses.
+func (s *sites) leadAstray(source int) {
+	s.t.Helper()
+	for i, node := range []string{"a", "b"} {
+		s.nodes[node].IP("route replace default via " + s.at(i+1, 9) + " src " + s.at(i+1, source))
+	}
+}
+
+// transfersAll sends by TCP in both directions, over IPv4 and IPv6.
+func (s *sites) transfersAll() {
+	s.t.Helper()
+	const size = 100_000
+	for _, network := range []string{"10.8.0.", "fd08::"} {
+		s.transferTo(s.neighbour, s.vm, network+"2", size)
+		s.transferTo(s.vm, s.neighbour, network+"1", size)
+	}
+}
+
+// wantFullSize checks which size both ends test their link with.
+func (s *sites) wantFullSize(want int) {
+	s.t.Helper()
+	for node, m := range s.movers {
+		var got int
+		s.do(node, func() (err error) { got, err = m.fullSize(&s.link); return err })
+		if got != want {
+			s.t.Fatalf("the link carries packets of %d bytes from %s, want %d", got, node, want)
+		}
+	}
+}
+
+func TestAnEncryptedLinkKeepsItsMTU(t *testing.T) {
+	needWireGuard(t)
+	withBothFamilies(t, func(t *testing.T, s *sites) {
+		s.publishKeys()
+		s.apply(both)
+		s.connects()
+		for range 3 { // the kernel can't tell the senders of these packets that they are too large
+			_ = s.pings("-M", "dont", "-s", "1472")
+			_, _ = s.try(s.neighbour, "ping", "-c", "1", "-W", "1", "-M", "dont", "-s", "1472", "10.8.0.2")
+			s.apply(both)
+		}
+		s.wantFullSize(1500 - linkrules.Overhead(&s.link))
+		s.transfersAll()
+		if n := s.counted("fragments"); n != 0 {
+			t.Errorf("the router saw %d fragments", n)
+		}
+
+		t.Log("on a path that is too narrow for the smallest MTU of IPv6")
+		for node, ns := range s.nodes {
+			s.router.IP("link set to-" + node + " mtu 1340")
+			ns.IP("link set eth0 mtu 1340")
+			s.run(ns, "nft", "insert rule inet hoster in exthdr frag exists accept") // this firewall has no conntrack that reassembles them
+		}
+		s.apply(both)
+		s.wantFullSize(linkrules.MinMTU)
+		s.run(s.vm, "ping", "-c", "1", "-W", "10", "-M", "do", "-s", strconv.Itoa(linkrules.MinMTU-48), "fd08::1")
+		s.transfersAll()
+	})
+}
+
+func TestALinkFollowsRoutesBySource(t *testing.T) {
+	needWireGuard(t)
+	withBothFamilies(t, func(t *testing.T, s *sites) {
+		stop := func() { // WireGuard forgets the source addresses that it has learned
+			for node, m := range s.movers {
+				s.do(node, m.wireGuard.Stop)
+			}
+		}
+		s.publishKeys()
+		s.apply(both)
+		s.routeBySource()
+		for _, source := range []int{otherHost, linkHost} {
+			s.leadAstray(source)
+			s.apply(both)
+			stop()
+			if left := s.run(s.nodes["a"], "ip", s.family(), "rule"); strings.Contains(left, state.WireGuardName) {
+				t.Errorf("left without links:\n%s", left)
+			}
+			s.apply(both)
+			if n := s.readable(); n != 0 {
+				t.Errorf("the router read %d packets", n)
+			}
+			s.transfersAll()
+		}
+
+		blame := func() (text string) {
+			s.do("b", func() error { text = s.movers["b"].nothingArrivesHere(&s.link).Error(); return nil })
+			return text
+		}
+		if text := blame(); !strings.Contains(text, "firewall") {
+			t.Errorf("with all routes, a lost packet is explained by %q", text)
+		}
+		s.nodes["b"].IP(s.family() + " route delete default")
+		if text := blame(); !strings.Contains(text, fmt.Sprintf("b routes to %v only by source address", s.link.Home.Address)) {
+			t.Errorf("without a route in the main table, a lost packet is explained by %q", text)
+		}
+	})
+}
