@@ -38,6 +38,7 @@ type mover struct {
 	sharedPort feature.Table   // has the rules of linkrules.SharePort
 	peers      string          // key of what wireGuard is configured for
 	encrypting map[string]bool // by interface of a link: whether it was last made to encrypt
+	started    time.Time
 
 	verifyAt    time.Time // when verify is due
 	repairErr   error     // the last result of verify
@@ -76,7 +77,7 @@ func newMover(n feature.Node, cfg *Config) *mover {
 		rooms: map[uint32]linkrules.Room{}, delays: map[string]time.Duration{}, table: n.Tables.Open("move"),
 		second: n.Tables.Open("second"), seconds: "not known",
 		wireGuard: wireguard.Device{KeyFile: filepath.Join(n.DataDir, keyFile)}, sharedPort: n.Tables.Open("wireguard"),
-		reviews: map[string]review{}, trials: map[string]trial{},
+		reviews: map[string]review{}, trials: map[string]trial{}, started: time.Now(),
 		outcomes: map[string]outcome{}, testing: map[uint32]bool{}, busy: map[string]bool{}, routes: map[fsm.MAC]protocol.Segment{},
 	}
 	m.free = sync.NewCond(&m.mu)

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"net/netip"
 	"slices"
+	"time"
 
 	"golang.org/x/sys/unix"
 
@@ -104,7 +105,7 @@ func (m *mover) setPeers(ctx context.Context, view *fsm.View, all []state.Stored
 		return err
 	}
 	m.peers = key
-	return nil
+	return m.wireGuard.ResetSilent(time.Since(m.started)) // verify leads here each second
 }
 
 // makeDevices makes the interfaces that are missing or in the wrong bridge, and the tunnels whose encryption has changed. Those can't wait

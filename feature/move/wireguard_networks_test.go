@@ -5,9 +5,14 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
+
+	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/feature/move/internal/linkrules"
 	"github.com/palisade/palisade/feature/move/internal/state"
+	"github.com/palisade/palisade/feature/move/internal/wireguard"
+	"github.com/palisade/palisade/internal/testutil/nstest"
 )
 
 // The last numbers of the two addresses that each node of sites has.
@@ -125,5 +130,57 @@ func TestALinkFollowsRoutesBySource(t *testing.T) {
 		if text := blame(); !strings.Contains(text, fmt.Sprintf("b routes to %v only by source address", s.link.Home.Address)) {
 			t.Errorf("without a route in the main table, a lost packet is explained by %q", text)
 		}
+	})
+}
+
+// shiftClock sets the clock of the emulated machine.
+func shiftClock(t *testing.T, by time.Duration) {
+	t.Helper()
+	if err := unix.ClockSettime(unix.CLOCK_REALTIME, new(unix.NsecToTimespec(time.Now().Add(by).UnixNano()))); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestALinkOutlastsCorrectedClocks has two nodes whose clocks were ahead. Each then ignores the handshakes of the other.
+func TestALinkOutlastsCorrectedClocks(t *testing.T) {
+	if !nstest.InDebian() {
+		t.Skip("it sets the clock, so TestSlowWireGuardOfDebiansKernel runs it in a virtual machine")
+	}
+	withBothFamilies(t, func(t *testing.T, s *sites) {
+		endSessions := func(nodes ...string) { // these nodes begin a handshake when apply brings the interface up
+			for _, node := range nodes {
+				s.nodes[node].IP("link set palwg down")
+			}
+			s.apply(both)
+		}
+		pass := func(d time.Duration) {
+			for _, m := range s.movers {
+				m.started = m.started.Add(-d)
+			}
+			s.apply(both)
+		}
+		handshakes := func() string { return s.run(s.nodes["a"], "wg", "show", "palwg", "latest-handshakes") }
+		s.publishKeys()
+		s.apply(both)
+		s.connects()
+		before := handshakes()
+		shiftClock(t, 2*time.Hour)
+		pass(wireguard.MaxSilence)
+		pass(wireguard.MaxSilence / 2)
+		if after := handshakes(); after != before {
+			t.Errorf("the last handshake was %q and is %q, although the peer was heard in time", before, after)
+		}
+		for _, node := range []string{"a", "b"} {
+			endSessions(node)
+			s.connects()
+		}
+
+		shiftClock(t, -2*time.Hour)
+		endSessions("a", "b")
+		if s.pings("-W", "6") == nil {
+			t.Fatal("WireGuard takes handshakes from the past, so this test shows nothing")
+		}
+		pass(wireguard.MaxSilence)
+		s.connects()
 	})
 }

@@ -275,7 +275,7 @@ func TestSlowWireGuardOfDebiansKernel(t *testing.T) {
 	debian := nstest.Debian{Modules: []string{"veth", "nf_tables"}, Programs: []string{"ping", "wg", "nstat", "bridge"}, OwnClock: true}
 	t.Log(debian.Run(t, "^(TestATrialNamesTheMissingRule|TestOnlyAWireGuardToTheFarNodeIsTrusted|"+
 		"TestALinkOutlastsAFarEndWithoutAPeer|TestTheRouterReadsNothing|TestWireGuardSharesThePort|"+
-		"TestAnEncryptedLinkKeepsItsMTU|TestALinkFollowsRoutesBySource)$"))
+		"TestAnEncryptedLinkKeepsItsMTU|TestALinkFollowsRoutesBySource|TestALinkOutlastsCorrectedClocks)$"))
 }
 
 func needWireGuard(t *testing.T) {

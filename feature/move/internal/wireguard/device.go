@@ -38,6 +38,7 @@ type Device struct {
 	key       wgtypes.Key // zero until it has been read
 	routes    map[netip.Addr]int
 	restarted map[wgtypes.Key]time.Time // when the present handshake with a peer began
+	heard     map[wgtypes.Key]reception // see ResetSilent
 }
 
 // Prepare makes the interface if it is missing, and returns the node's public key. A new interface is down, and so has no socket.

@@ -87,9 +87,13 @@ func (d *Device) Hurry(peer string, after time.Duration) error {
 			return nil
 		}
 		d.restarted[key] = time.Now()
-		again := []wgtypes.PeerConfig{{PublicKey: key, Remove: true}, peerConfig(key, now.Peers[i].Endpoint, now.Peers[i].AllowedIPs)}
-		return c.ConfigureDevice(now.Name, wgtypes.Config{Peers: again})
+		return c.ConfigureDevice(now.Name, wgtypes.Config{Peers: reset(&now.Peers[i])})
 	})
+}
+
+// reset returns the changes that remove a peer and add it again. The kernel then forgets all about it, and begins a handshake.
+func reset(p *wgtypes.Peer) []wgtypes.PeerConfig {
+	return []wgtypes.PeerConfig{{PublicKey: p.PublicKey, Remove: true}, peerConfig(p.PublicKey, p.Endpoint, p.AllowedIPs)}
 }
 
 // Session reports whether the interface has a peer, and whether a handshake with it has succeeded.
