@@ -67,6 +67,9 @@ func (s *sites) wantFullSize(want int) {
 func TestAnEncryptedLinkKeepsItsMTU(t *testing.T) {
 	needWireGuard(t)
 	withBothFamilies(t, func(t *testing.T, s *sites) {
+		for _, ns := range s.nodes {
+			ns.IP("link set lo up") // for the messages that the kernel sends to itself
+		}
 		s.publishKeys()
 		s.apply(both)
 		s.connects()
