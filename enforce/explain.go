@@ -154,12 +154,11 @@ func (e *explainer) end(addr netip.Addr, d fsm.Direction) {
 	if guarded {
 		return
 	}
-	for bits := addr.BitLen(); bits > 0; bits-- {
-		p, _ := addr.Prefix(bits) // the only errors are those of bits out of range
-		for b := range e.view.OpenOn(fsm.Target{Prefix: p}) {
-			if !b.Excepts(fsm.Target{Prefix: single}) {
-				e.add(b, d, p.String())
-			}
+	onAddress := e.view.OpenOnAddresses(single)
+	slices.SortStableFunc(onAddress, func(a, b *fsm.Block) int { return cmp.Compare(b.Target.Prefix.Bits(), a.Target.Prefix.Bits()) })
+	for _, b := range onAddress {
+		if !b.Excepts(fsm.Target{Prefix: single}) {
+			e.add(b, d, b.Target.Prefix.String())
 		}
 	}
 	for b := range e.view.OpenOnLists() {
