@@ -27,6 +27,11 @@ const (
 // blocks there are, two searches in each blocked list, and a look at each VM of this node.
 func Explain(v *fsm.View, l Local, p fsm.Packet) fsm.Explanation {
 	e := explainer{view: v, local: l, packet: p, guards: newProtectedSet(v, l)}
+	return e.explain()
+}
+
+func (e *explainer) explain() fsm.Explanation {
+	p := e.packet
 	e.device = e.onDevice(p.Src) || e.onDevice(p.Dst)
 	if p.Src.IsValid() {
 		e.end(p.Src.Unmap(), fsm.Out)
@@ -59,7 +64,7 @@ func Explain(v *fsm.View, l Local, p fsm.Packet) fsm.Explanation {
 		}
 		out.Verdict, out.Why = fsm.VerdictUnknown, why
 	}
-	if out.Verdict != fsm.VerdictPass {
+	if out.Verdict != fsm.VerdictPass || e.seenAt != nil {
 		return out
 	}
 	if why := e.whyUnknown(); why != "" {
@@ -82,6 +87,7 @@ type explainer struct {
 	receiver    *fsm.VM      // whose filters are being examined
 	blocks      []explained
 	exempt      []string
+	seenAt      *sighting // nil if only the addresses say whose packet it is
 }
 
 // explained is a block and its effect on the packet.
@@ -244,6 +250,10 @@ func prefixesOf(vm *fsm.VM, single netip.Prefix) []netip.Prefix {
 // vmsAt iterates over the VMs that have an address, according to the log or to this node's own hypervisor.
 func (e *explainer) vmsAt(single netip.Prefix) iter.Seq[*fsm.VM] {
 	return func(yield func(*fsm.VM) bool) {
+		if e.seenAt != nil && e.seenAt.addr == single.Addr() {
+			yield(e.seenAt.vm)
+			return
+		}
 		seen := map[string]bool{}
 		for vm := range e.view.VMsWithin(single) {
 			seen[vm.ID] = true
@@ -251,14 +261,25 @@ func (e *explainer) vmsAt(single netip.Prefix) iter.Seq[*fsm.VM] {
 				return
 			}
 		}
-		for id, nics := range e.local.NICs.All() {
-			vm, ok := e.view.VM(id)
-			has := slices.ContainsFunc(nics, func(n fsm.NIC) bool { return slices.Contains(n.Addresses, single.Addr()) })
-			if ok && has && !seen[id] && !yield(vm) {
+		for _, id := range e.localHolders(single.Addr()) {
+			if vm, ok := e.view.VM(id); ok && !seen[id] && !yield(vm) {
 				return
 			}
 		}
 	}
+}
+
+// localHolders returns the ids of the VMs that have an address according to this node's hypervisor.
+func (e *explainer) localHolders(addr netip.Addr) (ids []string) {
+	if e.seenAt != nil {
+		return e.seenAt.holders[addr]
+	}
+	for id, nics := range e.local.NICs.All() {
+		if slices.ContainsFunc(nics, func(n fsm.NIC) bool { return slices.Contains(n.Addresses, addr) }) {
+			ids = append(ids, id)
+		}
+	}
+	return ids
 }
 
 // onVM iterates over the blocks on a VM or its account.

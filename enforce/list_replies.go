@@ -19,6 +19,13 @@ func listDirection(b *fsm.Block) fsm.Direction {
 	return b.Direction
 }
 
+// IsICMPReply reports whether blocks that spare replies take an ICMP or ICMPv6 message of this type for one.
+func IsICMPReply(protocol, icmpType uint8) bool {
+	return slices.ContainsFunc(replies.Kinds(protocol == protocolICMPv6), func(r replies.Kind) bool {
+		return r.Protocol == protocol && r.First <= uint16(icmpType) && uint16(icmpType) <= r.Last
+	})
+}
+
 // passesAsReply reports whether a new-only block lets a packet pass. A reply of unknown protocol or port is assumed to pass.
 func passesAsReply(p fsm.Packet) bool {
 	if p.Reply && p.DstPort == 0 && (p.Protocol == 0 || p.Protocol == protocolTCP || p.Protocol == protocolUDP) {
