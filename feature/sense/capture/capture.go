@@ -1,4 +1,4 @@
-// Package capture looks at the packets of one interface for a short time, and says who sent them.
+// Package capture looks at the packets of a VM for a short time, and says who sent them.
 package capture
 
 import (
@@ -63,9 +63,7 @@ func Run(ctx context.Context, o Options) (*Capture, error) {
 	if err != nil {
 		return nil, fmt.Errorf("look at the packets of %s: %w", o.Interface, err)
 	}
-	// Packets that the host sends on the interface go to the VM. On a macvtap, they come from the VM.
-	sent := o.FromGuest == (on.Type() == "macvtap" || on.Type() == "ipvtap")
-	ring, err := open(on, append(among(singles(o.Addresses), o.FromGuest), sample(sent, out.OneOf)...))
+	ring, err := open(on, append(among(singles(o.Addresses), o.FromGuest), sample(o.FromGuest == isMacvtap(on), out.OneOf)...))
 	if err != nil {
 		return nil, err
 	}
@@ -96,16 +94,22 @@ func Run(ctx context.Context, o Options) (*Capture, error) {
 	return out, nil
 }
 
-// ring receives the packets of an interface.
+// isMacvtap reports whether the packets that the host sends on a VM's interface come from the VM. On other interfaces they go to the VM.
+func isMacvtap(l netlink.Link) bool { return l.Type() == "macvtap" || l.Type() == "ipvtap" }
+
+// isBare reports whether an interface has no Ethernet frames; an example is venet0.
+func isBare(l netlink.Link) bool { return l.Attrs().EncapType != "ether" }
+
+// ring receives the packets of an interface, or of several.
 type ring struct {
 	*afpacket.TPacket
-	bare bool // the interface has no Ethernet frames; an example is venet0
+	bare map[int]bool // see isBare; by the index of the interface
 }
 
 // next returns the next packet with an Ethernet header. It is valid until the next call.
 func (r *ring) next() ([]byte, gopacket.CaptureInfo, error) {
 	data, info, err := r.ZeroCopyReadPacketData()
-	if err == nil && r.bare {
+	if err == nil && r.bare[info.InterfaceIndex] {
 		data, info.Length = framed(data), info.Length+etherHeader
 	}
 	return data, info, err
@@ -113,22 +117,38 @@ func (r *ring) next() ([]byte, gopacket.CaptureInfo, error) {
 
 // open returns a ring that receives the packets that pass a filter. At first, it also has packets that came before the filter was set.
 func open(on netlink.Link, filter []bpf.Instruction) (*ring, error) {
+	r, err := newRing(on.Attrs().Name, map[int]bool{on.Attrs().Index: isBare(on)}, filter)
+	if err != nil {
+		return nil, fmt.Errorf("look at the packets of %s: %w", on.Attrs().Name, err)
+	}
+	return r, nil
+}
+
+// newRing is open for an interface's name, or for all interfaces if that is empty.
+func newRing(device string, bare map[int]bool, filter []bpf.Instruction) (*ring, error) {
 	const block, blocks = 128 << 10, 8
-	device := on.Attrs().Name
 	packets, err := afpacket.NewTPacket(afpacket.OptInterface(device), afpacket.OptBlockSize(block), afpacket.OptNumBlocks(blocks),
 		afpacket.OptPollTimeout(100*time.Millisecond), afpacket.TPacketVersion3)
 	if err != nil {
-		return nil, fmt.Errorf("look at the packets of %s: %w", device, err)
+		return nil, err
 	}
+	r := &ring{packets, bare}
+	if err := r.setFilter(filter); err != nil {
+		r.Close()
+		return nil, err
+	}
+	return r, nil
+}
+
+func (r *ring) setFilter(filter []bpf.Instruction) error {
 	program, err := bpf.Assemble(filter)
 	if err == nil {
-		err = packets.SetBPF(program)
+		err = r.SetBPF(program)
 	}
 	if err != nil {
-		packets.Close()
-		return nil, fmt.Errorf("choose among the packets of %s: %w", device, err)
+		return fmt.Errorf("set a socket filter: %w", err)
 	}
-	return &ring{packets, on.Attrs().EncapType != "ether"}, nil
+	return nil
 }
 
 // WritePcap writes the packets as a file for tcpdump and Wireshark.

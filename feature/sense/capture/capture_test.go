@@ -55,7 +55,7 @@ func TestHeaders(t *testing.T) {
 		{"nothing", nil, Headers{Protocol: "other"}},
 	} {
 		got := readHeaders(c.data)
-		if got.keep = 0; !reflect.DeepEqual(got, c.want) {
+		if got.keep, got.ip = 0, 0; !reflect.DeepEqual(got, c.want) {
 			t.Errorf("%s:\ngot  %+v\nwant %+v", c.name, got, c.want)
 		}
 	}

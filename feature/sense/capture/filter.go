@@ -30,23 +30,40 @@ func sample(sent bool, oneOf int) []bpf.Instruction {
 // among returns the beginning of a socket filter that drops all packets that have none of the addresses. ends selects the fields to
 // compare: true for the source, false for the destination. Without addresses it drops none.
 func among(addresses []netip.Prefix, ends ...bool) []bpf.Instruction {
-	if len(addresses) == 0 {
-		return nil
-	}
-	var all [][]bpf.Instruction
-	after := 1 // instructions behind a block: the last one drops the packet
+	var tests [][]bpf.Instruction
 	for _, a := range addresses {
 		for _, from := range ends {
-			all = append(all, has(a, from))
-			after += len(all[len(all)-1]) + 1
+			tests = append(tests, has(a, from))
 		}
 	}
+	return anyOf(tests)
+}
+
+// anyOf returns the beginning of a socket filter that drops the packets that fail all tests; see has. Without tests it drops none.
+func anyOf(tests [][]bpf.Instruction) []bpf.Instruction {
+	if len(tests) == 0 {
+		return nil
+	}
+	after := 1 // instructions behind a test: the last one drops the packet
+	for _, test := range tests {
+		after += len(test) + 1
+	}
 	var out []bpf.Instruction
-	for _, block := range all {
-		after -= len(block) + 1
-		out = append(append(out, block...), bpf.Jump{Skip: uint32(after)})
+	for _, test := range tests {
+		after -= len(test) + 1
+		out = append(append(out, test...), bpf.Jump{Skip: uint32(after)})
 	}
 	return append(out, bpf.RetConstant{Val: 0})
+}
+
+// goesTo is like has, for the destination of an Ethernet frame.
+func goesTo(mac [6]byte) []bpf.Instruction {
+	return []bpf.Instruction{
+		bpf.LoadAbsolute{Off: 0, Size: 4},
+		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: binary.BigEndian.Uint32(mac[:]), SkipTrue: 3},
+		bpf.LoadAbsolute{Off: 4, Size: 2},
+		bpf.JumpIf{Cond: bpf.JumpNotEqual, Val: uint32(binary.BigEndian.Uint16(mac[4:])), SkipTrue: 1},
+	}
 }
 
 // has returns instructions that test a packet for an address in the prefix. If it has none, they skip the instruction that follows them.

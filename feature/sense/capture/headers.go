@@ -21,7 +21,13 @@ type Headers struct {
 	// keep is how many bytes at the beginning of the packet may be stored. The bytes after that may be private: over TCP, mail and old
 	// protocols send what people write as plain text.
 	keep int
+	ip   int // where the IP header begins
 }
+
+const (
+	v4Header, v6Header = 20, 40 // in bytes, without options and extension headers
+	fragmentOffset     = 0x1fff // its bits in the IPv4 header
+)
 
 // readHeaders parses a packet as far as possible: it may be truncated, and wrong in any way. Package layers of gopacket could do it, too,
 // but its tables take 5 MB of memory in each process.
@@ -38,11 +44,12 @@ func readHeaders(b []byte) Headers {
 	if etherType != unix.ETH_P_ARP { // PPPoE and MPLS carry IP packets that are not parsed here
 		h.keep = total - len(b)
 	}
-	const v4Header, v6Header, moreFragments, offset = 20, 40, 0x2000, 0x1fff
+	const moreFragments = 0x2000
+	h.ip = total - len(b)
 	switch {
 	case etherType == unix.ETH_P_IP && len(b) >= v4Header:
 		h.Source, h.Destination = netip.AddrFrom4([4]byte(b[12:])), netip.AddrFrom4([4]byte(b[16:]))
-		h.Fragment = binary.BigEndian.Uint16(b[6:])&(moreFragments|offset) != 0
+		h.Fragment = binary.BigEndian.Uint16(b[6:])&(moreFragments|fragmentOffset) != 0
 		size := int(b[0]&15) * 4
 		rest := b[min(max(size, v4Header), len(b)):]
 		h.keep = total - len(rest)
