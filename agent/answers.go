@@ -8,7 +8,6 @@ import (
 	"github.com/palisade/palisade/agent/enforcing"
 	"github.com/palisade/palisade/agent/trail"
 	"github.com/palisade/palisade/agent/watchdog"
-	"github.com/palisade/palisade/enforce/restrict"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/login"
@@ -112,8 +111,7 @@ func (r *reporter) Report(ctx context.Context, q fsm.Query) (fsm.Report, error) 
 func (a answers) addOwn(e *enforcing.Enforcer, api *httpapi.Server, log *slog.Logger) {
 	a.add(fsm.AskExplain.By(func(ctx context.Context, p fsm.Packet) *fsm.Explanation {
 		out := e.Explain(ctx, p)
-		own := fsm.Report{Answers: a.Answer(ctx, log, restrict.AskSource.Ask(p.Src).Questions)}
-		if caveat := restrict.AskSource.Answer(&own); caveat != nil {
+		if caveat := a.sourceCaveat(ctx, log, p.Src); caveat != nil {
 			caveat.Amend(out)
 		}
 		return out

@@ -5,8 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net/netip"
 
 	"github.com/palisade/palisade/agent/kit/feature"
+	"github.com/palisade/palisade/enforce/restrict"
+	"github.com/palisade/palisade/fsm"
 )
 
 // nodeExtras returns what single features need of this node.
@@ -16,11 +19,16 @@ func (w *wiring) nodeExtras(parts *featureParts, h *host, t *kernelTables) featu
 		byFeatures, failed := parts.discarded(ctx, vm)
 		return append(byBlocks, byFeatures...), errors.Join(err, failed)
 	}
+	explainer := func(ctx context.Context, vm *fsm.VM) feature.Explainer {
+		return withAntiSpoofing(h.enforcer.ExplainerOf(vm), vm, func(source netip.Addr) *restrict.Caveat {
+			return parts.answers.sourceCaveat(ctx, w.log, source)
+		})
+	}
 	steps := func() []feature.Step { return parts.steps } // called after the start, so all features are known by then
 	return feature.Extras{
 		feature.Clock{ConfirmedNow: w.member.clock.Confirmed},
 		feature.Flowtables{Bypassing: func() bool { return h.flowtables.Problem() != "" }},
-		feature.Evidence{Logged: w.logged, Discarded: discarded},
+		feature.Evidence{Logged: w.logged, Discarded: discarded, Explainer: explainer},
 		feature.Responding{Proxied: t.declared.Proxied(), Steps: steps},
 		feature.Migration{Connections: t.declared.Connections(), Hypervisor: &parts.host},
 		feature.Backups{Backups: parts.backups, Blobs: parts.backups, Home: BackupHome(w.cfg.Path, w.cfg.DataDir)},

@@ -58,6 +58,7 @@ var recipes = []struct {
 			"attack drop active, abuse drop active, abuse drop active, abuse limit lifted"},
 	{page: "guides/support.md", heading: "Support"},
 	{page: "guides/support.md", heading: "The VM is not blocked"},
+	{page: "guides/support.md", heading: "Whom the VM talks to"},
 	{page: "guides/incidents.md", heading: "Policies"},
 	{page: "guides/incidents.md", heading: "SYN proxy"},
 	{page: "guides/access.md", heading: "Users", before: "type_password 'correct horse battery'"},

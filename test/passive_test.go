@@ -37,6 +37,7 @@ func TestWatchOnlyTouchesNoPacket(t *testing.T) {
 	}
 	l.says(t, "node-2", "would be cut off", "vm", "show", "guest1")
 	l.says(t, "node-2", "watch_only", "status")
+	l.checkFlows(t, "node-2", "guest1", "would drop")
 	l.restartEmpty(t, node)
 	f.Lossless(flows)
 
@@ -44,6 +45,7 @@ func TestWatchOnlyTouchesNoPacket(t *testing.T) {
 	f.Passing(flows)
 	l.on(t, node, "", 0, "watch-only", "off")
 	f.Silent(flows, time.Now())
+	l.checkFlows(t, node, "guest1", "drop")
 	l.says(t, node, "problems  none", "status")
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 
+	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/enforce"
 	"github.com/palisade/palisade/fsm"
 )
@@ -29,6 +30,19 @@ func (e *Enforcer) Explain(ctx context.Context, p fsm.Packet) *fsm.Explanation {
 		}
 	}
 	return &out
+}
+
+// ExplainerOf returns an explainer for many packets of a VM on this node. Unlike Explain, it never touches the kernel.
+func (e *Enforcer) ExplainerOf(vm *fsm.VM) feature.Explainer {
+	view := e.store.View()
+	guest, unsure := enforce.NewGuestExplainer(view, e.Local(), vm), e.unsure(view.Index())
+	return feature.Explainer{Passive: e.passive() != "", Explain: func(d fsm.Direction, p fsm.Packet) fsm.Explanation {
+		out := guest.Explain(d, p)
+		if unsure != "" && out.Verdict == fsm.VerdictPass {
+			out.Verdict, out.Why = fsm.VerdictUnknown, unsure
+		}
+		return out
+	}}
 }
 
 // unsure returns why the kernel may have blocks that the state at a log index does not have, "" if it can't have any.

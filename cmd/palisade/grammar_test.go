@@ -80,6 +80,7 @@ func TestGrammarOneFileIsPositional(t *testing.T) {
 	checkRule(t, `give its file's flag the tag "positional"`, map[string]string{
 		"people would give an address, a token or a node there, not the config": "init, join, check, uninstall, node bypass",
 		"libvirt dictates its arguments":                                        "hook libvirt",
+		"its argument is a VM":                                                  "traffic",
 		"a password typed in its place would end up in the shell's history":     "user add, user passwd",
 		"people would give an image there, not a file of variables":             "app run, app update",
 	}, func(n *kong.Node) bool {

@@ -19,9 +19,14 @@ type trafficCmd struct {
 	Order string `enum:"bytes,packets,bytes_in,bytes_out,packets_in,packets_out,connections,mail" default:"bytes" help:"What the VMs are sorted by: ${enum}; in is to the VM, mail is new connections to mail servers."`
 	Limit int    `default:"20" help:"How many VMs are listed, 500 at most."`
 	Node  string `placeholder:"ID" help:"Only VMs on this node."`
+
+	Capture flowFlags `embed:""`
 }
 
 func (c *trafficCmd) Run(ctx context.Context, t console.Terminal) error {
+	if c.Capture.given() {
+		return c.showFlows(ctx, t)
+	}
 	return console.Show(ctx, t, "/v1/traffic", map[string]string{"order": c.Order, "limit": strconv.Itoa(c.Limit), "vm": c.VM, "node": c.Node},
 		func(out *Traffic) error {
 			var rows [][]string

@@ -91,6 +91,7 @@ func newFeature(open func(n *feature.Node, counters string) counterReader) featu
 		add := func(topic string, answer fsm.Answerer) { answers[topic] = answer }
 		add(askTop.By(s.Top))
 		add(askPackets.By(e.Packets))
+		add(askFlows.By(newFlowCaptures(n).Answer))
 		add(askPast.By(p.Answer))
 		add(usage.AskActivity.By((&activity{past: p, view: n.View, now: n.Now}).Answer))
 		add(askIncident.By(d.Current))
@@ -128,7 +129,7 @@ func newFeature(open func(n *feature.Node, counters string) counterReader) featu
 }
 
 func routes() []api.Route {
-	return append(ignoredRoutes(), resetRoute(), overridesRoute(), expectRoute(), attemptsRoute(),
+	return append(ignoredRoutes(), resetRoute(), overridesRoute(), expectRoute(), attemptsRoute(), flowsRoute(), flowPacketsRoute(),
 		api.Get("/v1/traffic", "traffic", "List the VMs with the most traffic now", fsm.ScopeViewer, traffic,
 			wire.CodeNotFound, wire.CodeAmbiguous),
 		api.Get("/v1/traffic/sums", "traffic-sums", "Say how much traffic a VM or an account has had today and this month",

@@ -22,8 +22,8 @@ import (
 	"github.com/palisade/palisade/internal/testutil/featuretest"
 )
 
-// TestExplainAgreesWithPacketsForEveryShape puts one block of each shape into the kernel, and compares what explain says with what
-// arrives. Shapes that all VMs can have are tried there too, because another feature enforces them.
+// TestExplainAgreesWithPacketsForEveryShape puts one block of each shape into the kernel, and compares what explain and a capture of
+// flows say with what arrives. Shapes that all VMs can have are tried there too, because another feature enforces them.
 func TestExplainAgreesWithPacketsForEveryShape(t *testing.T) {
 	b := newBed(t)
 	b.set(environment{})
@@ -182,7 +182,7 @@ func compareWithExplain(t *testing.T, b *bed, f *fleet, topologies []*topology, 
 				if v6 {
 					p.Src, p.Dst = from.v6, to.v6
 				}
-				shots = append(shots, shot{cell: c, explained: enforce.Explain(f.store.View(), f.nodes[0].local, p)})
+				shots = append(shots, shot{cell: c, packet: p, explained: enforce.Explain(f.store.View(), f.nodes[0].local, p)})
 			}
 		}
 	}
@@ -190,7 +190,9 @@ func compareWithExplain(t *testing.T, b *bed, f *fleet, topologies []*topology, 
 	if block.Rate.Packets > 0 {
 		sent = burst
 	}
+	finishCaptures := b.captureFlows(topologies)
 	b.fire(shots, sent)
+	compareWithFlows(t, block, shots, sent, finishCaptures(f))
 	verdicts, wrong := map[fsm.Verdict]int{}, 0
 	for _, s := range shots {
 		verdicts[s.explained.Verdict]++
@@ -225,6 +227,7 @@ func agrees(v fsm.Verdict, sent, arrived int) bool {
 // shot is a cell, with what explain says of its packet, and how many copies of that have arrived.
 type shot struct {
 	cell      cell
+	packet    fsm.Packet
 	explained fsm.Explanation
 	arrived   int
 }

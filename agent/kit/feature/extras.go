@@ -50,6 +50,15 @@ type Evidence struct {
 	Logged func(since time.Time) iter.Seq2[time.Time, string]
 	// Discarded returns what blocks and features have discarded of a VM's packets on this node. The numbers grow until a block ends.
 	Discarded func(ctx context.Context, vm string) ([]Discarded, error)
+	// Explainer returns what explains the packets of a VM on this node by the present state.
+	Explainer func(ctx context.Context, vm *fsm.VM) Explainer
+}
+
+// Explainer says what blocks do with the packets of one VM. It is not safe for concurrent use.
+type Explainer struct {
+	// Explain explains a packet that the VM sends (fsm.Out) or that is sent to it (fsm.In). It reads no counters, and ignores Passive.
+	Explain func(d fsm.Direction, p fsm.Packet) fsm.Explanation
+	Passive bool // the node only watches or is bypassed, so all packets pass
 }
 
 // Responding is for policies.

@@ -1336,6 +1336,73 @@ export interface components {
             since: string;
             vms: number;
         };
+        Flow: {
+            block?: string;
+            bytes: number;
+            delivered?: number;
+            /** @enum {string} */
+            direction: "in" | "out";
+            local?: string;
+            local_port?: number;
+            on_remote?: boolean;
+            packets: number;
+            protocol: string;
+            remote: string;
+            remote_port?: number;
+            /** @enum {string} */
+            verdict: "pass" | "drop" | "reject" | "redirect" | "limit" | "unknown";
+            why: string;
+            /** @enum {string} */
+            would?: "drop" | "reject" | "redirect" | "limit" | "unknown";
+        };
+        FlowCapture: {
+            all: number;
+            began: string;
+            flows: components["schemas"]["Flow"][];
+            gaps: components["schemas"]["FlowGap"][];
+            node: string;
+            pcap: string;
+            sampling: components["schemas"]["FlowSampling"];
+            seconds: number;
+            totals: components["schemas"]["FlowTotal"][];
+            vm: string;
+            watch_only: boolean;
+        };
+        FlowGap: {
+            /** @enum {string} */
+            code: "interface" | "device" | "address" | "nat" | "arp" | "tunnel" | "too_many" | "ended";
+            text: string;
+        };
+        FlowSampling: {
+            captured: number;
+            lost: number;
+            one_of: number;
+            skipped: number;
+        };
+        FlowTotal: {
+            block?: string;
+            bytes: number;
+            delivered?: number;
+            /** @enum {string} */
+            direction: "in" | "out";
+            packets: number;
+            /** @enum {string} */
+            verdict: "pass" | "drop" | "reject" | "redirect" | "limit" | "unknown";
+            /** @enum {string} */
+            would?: "drop" | "reject" | "redirect" | "limit" | "unknown";
+        };
+        Flows: {
+            all: number;
+            began: string;
+            flows: components["schemas"]["Flow"][];
+            gaps: components["schemas"]["FlowGap"][];
+            node: string;
+            sampling: components["schemas"]["FlowSampling"];
+            seconds: number;
+            totals: components["schemas"]["FlowTotal"][];
+            vm: string;
+            watch_only: boolean;
+        };
         Follow: {
             follow: ("name" | "mac" | "address")[];
         };
@@ -3886,6 +3953,13 @@ export const exemptionRequestDirectionValues: ReadonlyArray<FlattenedDeepRequire
 export const exemptionResultSourceValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ExemptionResult"]["source"]> = ["grant", "do_not_block_until", "protection", "policy"];
 export const explainedConnectionVerdictValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ExplainedConnection"]["verdict"]> = ["pass", "drop", "reject", "redirect", "limit", "unknown"];
 export const explainedHoldShapeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ExplainedHold"]["shape"]> = ["drop", "reject", "redirect", "new_only", "ports", "public_ports", "limit", "public_limit", "gate", "keep_out", "keep_out_new", "keep_out_ports", "allow_only"];
+export const flowDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Flow"]["direction"]> = ["in", "out"];
+export const flowVerdictValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Flow"]["verdict"]> = ["pass", "drop", "reject", "redirect", "limit", "unknown"];
+export const flowWouldValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Flow"]["would"]> = ["drop", "reject", "redirect", "limit", "unknown"];
+export const flowGapCodeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["FlowGap"]["code"]> = ["interface", "device", "address", "nat", "arp", "tunnel", "too_many", "ended"];
+export const flowTotalDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["FlowTotal"]["direction"]> = ["in", "out"];
+export const flowTotalVerdictValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["FlowTotal"]["verdict"]> = ["pass", "drop", "reject", "redirect", "limit", "unknown"];
+export const flowTotalWouldValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["FlowTotal"]["would"]> = ["drop", "reject", "redirect", "limit", "unknown"];
 export const followFollowValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Follow"]["follow"]> = ["name", "mac", "address"];
 export const gossipKeyStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["GossipKey"]["state"]> = ["added", "primary", "old"];
 export const incidentSeverityValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Incident"]["severity"]> = ["critical", "warning"];
@@ -4123,6 +4197,12 @@ export type Fleet = components["schemas"]["Fleet"];
 export type FleetClock = components["schemas"]["FleetClock"];
 export type FleetKey = components["schemas"]["FleetKey"];
 export type FleetState = components["schemas"]["FleetState"];
+export type Flow = components["schemas"]["Flow"];
+export type FlowCapture = components["schemas"]["FlowCapture"];
+export type FlowGap = components["schemas"]["FlowGap"];
+export type FlowSampling = components["schemas"]["FlowSampling"];
+export type FlowTotal = components["schemas"]["FlowTotal"];
+export type Flows = components["schemas"]["Flows"];
 export type Follow = components["schemas"]["Follow"];
 export type Found = components["schemas"]["Found"];
 export type FoundAccount = components["schemas"]["FoundAccount"];
