@@ -39,6 +39,7 @@ export const later = {
   spoofing: () => import('../features/antispoof/Sources.svelte'),
   advice: () => import('../features/filters/Advice.svelte'),
   filters: () => import('../features/filters/Panel.svelte'),
+  flows: () => import('../features/flows/Panel.svelte'),
   ignored: () => import('../components/incidents/IgnoredDestinations.svelte'),
   thresholds: () => import('../components/incidents/ThresholdsDialog.svelte'),
   case: () => import('../features/reports/Case.svelte'),

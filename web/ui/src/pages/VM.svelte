@@ -191,6 +191,7 @@
         <Later load={later.allowances} of={{ vm: vm.id }} quotas={vm.details?.quota?.quotas ?? []} onchange={() => live.soon()} />
       </div>
     </div>
+    {#if runs && fleet.sees('viewer')}<Later load={later.flows} vm={vm.id} />{/if}
     <details bind:open={technical}>
       <summary>{t().vms.technical}</summary>
       <div class="stack">

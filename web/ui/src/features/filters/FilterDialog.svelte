@@ -24,10 +24,12 @@
     length?: string;
     /** The earlier filter is still open, and is changed. */
     edits?: boolean;
+    /** An address that fills the form of a new filter. */
+    sender?: string;
     onclose: () => void;
   }
-  let { target, field, earlier, length = '', edits = false, onclose }: Props = $props();
-  const first = untrack(() => ({ ...earlier, senders: earlier?.[field], length }));
+  let { target, field, earlier, length = '', edits = false, sender, onclose }: Props = $props();
+  const first = untrack(() => ({ ...earlier, senders: sender ? { prefixes: [sender], list: '' } : earlier?.[field], length }));
   const texts = $derived(filterTexts());
   const keepsOut = $derived(field === 'from');
   const lists = new Live(() => readAllPages<List>('/v1/lists', {}), { since: () => fleet.rev.lists });
