@@ -40,6 +40,9 @@ func (p *featureParts) addExtras(name string, extras feature.Extras) {
 	p.past = cmp.Or(feature.Find[feature.History](extras).Past, p.past)
 	p.routers = cmp.Or(feature.Find[feature.Routers](extras).Upstream, p.routers)
 	p.customers = cmp.Or(feature.Find[feature.CustomerSite](extras).Customers, p.customers)
+	if days := feature.Find[feature.Invoices](extras).TrafficDays; days != nil {
+		p.days = days
+	}
 
 	hosting := feature.Find[feature.Hosting](extras)
 	if hosting.Callers != nil {

@@ -93,6 +93,7 @@ type featureParts struct {
 	steps     []feature.Step
 	past      api.Past
 	routers   api.Upstream
+	days      api.TrafficDays
 	callers   []callersOf
 	customers *api.Customers
 	host      hypervisor

@@ -116,7 +116,7 @@ func (a *Agent) wire(ctx context.Context, id *cluster.Identity, fatal func(error
 		HandOver: features.files.HandOver,
 		Routes:   features.routes, Callers: callers, NeededBy: features.neededBy, VMDetails: features.details,
 		Past: features.past, Upstream: features.routers, Services: features.services, Customers: features.customers,
-		UI: web.Handler(), OIDC: provider, Proxies: configtype.Prefixes(a.cfg.API.Proxies),
+		UI: web.Handler(), OIDC: provider, Proxies: configtype.Prefixes(a.cfg.API.Proxies), TrafficDays: features.days,
 		Registry: w.metrics, Logger: a.log.With("room", "api"), Version: a.version,
 	})
 	if err != nil {

@@ -35,6 +35,7 @@ func (a *handlers) invoiceRoutes() []api.Route {
 			WriteTimeout: time.Hour,
 		}, a.invoiceCSV),
 		api.Handle(read("/v1/traffic-usage", "traffic-usage", "List the public traffic of all VMs in a month, for bills"), a.monthUsage),
+		a.daysRoute(),
 		api.Handle(read(countingPath, "traffic-counting", "Show whether public traffic is counted"), showCounting),
 		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: countingPath, ID: "put-traffic-counting", Summary: "Count public traffic also without a quota",

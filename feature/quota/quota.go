@@ -61,5 +61,6 @@ func (c *components) parts() feature.Parts {
 		Reported: nodereport.Contribution{Sections: []nodereport.Section{usedSection()}, Keys: ledger.NewIndex(m.Reader).Keys},
 		Routes:   slices.Concat(c.api.routes(), c.api.invoiceRoutes(), c.api.statementRoutes(), c.api.sampleRoutes(), waiverRoutes()),
 		VMDetail: api.Detail(c.api.detail),
+		Extras:   feature.Extras{feature.Invoices{TrafficDays: c.api.customerDays}},
 	}
 }

@@ -36,6 +36,8 @@ type Options struct {
 	Callers   []*Callers           // of features
 	Customers *Customers           // the listener for customers' pages, from a feature; may be nil
 	VMDetails map[string]*VMDetail // of features, by their names
+	// TrafficDays breaks down invoice lines, for the customer page. It comes from a feature, and may be nil.
+	TrafficDays TrafficDays
 	// Services are the kinds of things that accounts have besides VMs.
 	Services []*Services
 	// NeededBy returns, by node, the VMs of other nodes whose packets pass that node. If the function is nil, there are no such VMs.

@@ -107,6 +107,8 @@ func triggerInAgent(ctx context.Context, n *feature.Node, f api.Fleet, callback 
 		f.Past().FormerOwners(f.View(), time.Now())
 		f.Past().VMsOf(f.View(), "ann", netip.Prefix{})
 		f.Past().Then(f.View(), "vm101", time.Now())
+	case "TrafficDays":
+		f.TrafficDays(ctx, "ann", "")
 	case "Services":
 		for _, s := range f.Services() {
 			if s.Kind == name {

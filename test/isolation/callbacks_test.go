@@ -37,7 +37,8 @@ func callbacksIn(path string, t reflect.Type) (paths []string) {
 		t = reflect.TypeFor[filestore.Spec]()
 	case reflect.TypeFor[feature.Extras]():
 		paths = callbacksIn("Reconcilers", reflect.TypeFor[feature.Reconcilers]())
-		for _, e := range []any{feature.History{}, feature.Routers{}, feature.CustomerSite{}, feature.Hosting{}, feature.Tunnels{}} {
+		extras := []any{feature.History{}, feature.Routers{}, feature.Invoices{}, feature.CustomerSite{}, feature.Hosting{}, feature.Tunnels{}}
+		for _, e := range extras {
 			paths = append(paths, callbacksIn("", reflect.TypeOf(e))...)
 		}
 		return paths

@@ -149,6 +149,9 @@ func (f *faulty) allExtras() feature.Extras {
 			Receipt:   func(context.Context, *fsm.Block, *fsm.BlockReport) { f.hit("Reconcilers.Receipt") },
 		}},
 		feature.History{Past: f}, feature.Routers{Upstream: f},
+		feature.Invoices{TrafficDays: func(context.Context, api.Fleet, string, string) *wire.TrafficDays {
+			return after(f, "TrafficDays", &wire.TrafficDays{})
+		}},
 		feature.Hosting{
 			Blobs: []filestore.Blobs{{
 				Name:   f.name,

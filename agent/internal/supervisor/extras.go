@@ -12,6 +12,8 @@ func ownerHistory(p *feature.Parts) feature.History { return feature.Find[featur
 
 func routers(p *feature.Parts) feature.Routers { return feature.Find[feature.Routers](p.Extras) }
 
+func invoices(p *feature.Parts) feature.Invoices { return feature.Find[feature.Invoices](p.Extras) }
+
 func customerSite(p *feature.Parts) feature.CustomerSite {
 	return feature.Find[feature.CustomerSite](p.Extras)
 }
@@ -30,6 +32,9 @@ func (f *Feature) extras() feature.Extras {
 	}
 	if routers(&f.shape).Upstream != nil {
 		all = append(all, feature.Routers{Upstream: upstream{f}})
+	}
+	if invoices(&f.shape).TrafficDays != nil {
+		all = append(all, feature.Invoices{TrafficDays: f.trafficDays})
 	}
 	if c := customerSite(&f.shape).Customers; c != nil {
 		all = append(all, feature.CustomerSite{Customers: &api.Customers{

@@ -29,6 +29,13 @@ func (f *Feature) describeVM(ctx context.Context, describe func(context.Context,
 	return err == nil
 }
 
+func (f *Feature) trafficDays(ctx context.Context, fleet api.Fleet, account, month string) *wire.TrafficDays {
+	return orZero(call(ctx, f, callback{name: request + "TrafficDays", takes: askTime},
+		func(ctx context.Context, p *feature.Parts) (*wire.TrafficDays, error) {
+			return invoices(p).TrafficDays(ctx, fleet, account, month), nil
+		}))
+}
+
 func (f *Feature) services() *api.Services {
 	type change struct {
 		event   api.ServiceEvent

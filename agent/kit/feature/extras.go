@@ -101,6 +101,9 @@ type History struct{ Past api.Past }
 // Routers has routers outside the fleet discard blocked packets.
 type Routers struct{ Upstream api.Upstream }
 
+// Invoices breaks down the traffic that accounts are billed for.
+type Invoices struct{ TrafficDays api.TrafficDays }
+
 // CustomerSite is the listener for the hoster's customers.
 type CustomerSite struct{ Customers *api.Customers }
 
@@ -137,6 +140,7 @@ func (Backups) extra()      {}
 func (Reconcilers) extra()  {}
 func (History) extra()      {}
 func (Routers) extra()      {}
+func (Invoices) extra()     {}
 func (CustomerSite) extra() {}
 func (Hosting) extra()      {}
 func (Tunnels) extra()      {}

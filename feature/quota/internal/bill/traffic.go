@@ -23,3 +23,9 @@ type Share struct {
 func (s Share) Add(o Share) Share {
 	return Share{s.Plus(o.Traffic), s.Waived.Plus(o.Waived), s.InAccount.Plus(o.InAccount)}
 }
+
+// Beyond returns by how much each amount of a share exceeds that of another one.
+func (s Share) Beyond(o Share) Share {
+	beyond := func(a, b Traffic) Traffic { return Traffic{a.In - min(a.In, b.In), a.Out - min(a.Out, b.Out)} }
+	return Share{beyond(s.Traffic, o.Traffic), beyond(s.Waived, o.Waived), beyond(s.InAccount, o.InAccount)}
+}

@@ -83,13 +83,8 @@ type RowsAnswer struct {
 
 // rows answers AskRows.
 func (rd *Reader) rows(dir *filestore.Dir, question RowsQuestion) *RowsAnswer {
-	e, err := rd.Extract(dir, question.Since)
-	if err != nil {
-		return nil
-	}
 	q := state.Quota{VMs: question.VMs, Account: question.Account}
-	gaps := slices.DeleteFunc(rd.gapsSince(e, question.Since), func(g Gap) bool { return !q.Has(g.VM, g.Owner) })
-	return &RowsAnswer{Rows: rd.withFirstOwners(e.rowsWhere(question.Since, q.Has)), Gaps: gaps, Damaged: e.damaged}
+	return rd.selectRows(dir, question.Since, q.Has)
 }
 
 // DamagedDays returns the days whose pages can't be read.

@@ -81,7 +81,7 @@ func (f *RowFinder) RowOf(view *fsm.View, id string, now time.Time) RowKey {
 		t := f.terms(view, quotaID)
 		if q := t.quota; q != nil {
 			year, month, day := now.In(q.Location()).Date()
-			from = bill.Later(from, bill.Later(midnight(year, month, day, q.Location()), q.PeriodAt(now).Start))
+			from = bill.Later(from, bill.Later(Midnight(year, month, day, q.Location()), q.PeriodAt(now).Start))
 		}
 		from = bill.Later(from, t.journal.lastEnd(now))
 	}

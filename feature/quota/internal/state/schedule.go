@@ -50,7 +50,7 @@ func (t *QuotaTerms) CycleAt(at time.Time) bill.Period {
 	year, month, _ := at.In(zone).Date()
 	begins := func(month time.Month) time.Time {
 		days := time.Date(year, month+1, 0, 0, 0, 0, 0, time.UTC).Day()
-		return midnight(year, month, min(cmp.Or(t.Day, 1), days), zone)
+		return Midnight(year, month, min(cmp.Or(t.Day, 1), days), zone)
 	}
 	if at.Before(begins(month)) {
 		month--

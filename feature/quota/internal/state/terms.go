@@ -177,8 +177,8 @@ func (t *QuotaTerms) Location() *time.Location {
 	return zone
 }
 
-// midnight returns the beginning of a day. Where the clocks skip midnight, that is the first moment of the day.
-func midnight(year int, month time.Month, day int, zone *time.Location) time.Time {
+// Midnight returns the beginning of a day. Where the clocks skip midnight, that is the first moment of the day.
+func Midnight(year int, month time.Month, day int, zone *time.Location) time.Time {
 	t := time.Date(year, month, day, 0, 0, 0, 0, zone)
 	if t.Hour() > 12 { // the day before
 		_, t = t.ZoneBounds()

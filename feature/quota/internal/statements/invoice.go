@@ -21,6 +21,7 @@ type InvoiceLine struct {
 
 	nodes  []string              // the nodes to ask for this line's rates
 	shares map[string]bill.Share // by the node that has counted
+	parts  []*lineParts          // of the nodes that have sent any
 }
 
 func (l *InvoiceLine) key() LineKey { return keyOf(&l.Figures) }
@@ -119,6 +120,9 @@ func (s *LineIndex) nameOf(k LineKey, p bill.Period) string {
 // addShare adds what a node has counted. holder has answered for that node.
 func (l *InvoiceLine) addShare(s *lineShare, node, holder string) {
 	l.nodes, l.shares[node] = append(l.nodes, node, holder), s.Share
+	if s.Parts != nil {
+		l.parts = append(l.parts, s.Parts)
+	}
 	if s.Gap != "" {
 		l.Incomplete = append(l.Incomplete, node+": "+s.Gap)
 	}

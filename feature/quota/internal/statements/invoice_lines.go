@@ -39,6 +39,8 @@ type Selection struct {
 	VMs []string `json:"vms,omitempty"`
 	// Writes is the progress of the journals that a node must have. One that is behind would put traffic on other lines.
 	Writes uint64 `json:"writes,omitempty"`
+	// Breakdown also asks for the days and VMs of lines. Nodes of 0.11 ignore it.
+	Breakdown *Breakdown `json:"breakdown,omitempty"`
 
 	Page AccountRange `json:"-"` // the accounts that a page of the invoice can have
 }
@@ -87,6 +89,8 @@ type lineShare struct {
 	bill.Share
 	Gap  string       `json:"gap,omitempty"` // of a row; releases before format 10 recorded no times
 	Gaps []ledger.Gap `json:"gaps,omitempty"`
+
+	Parts *lineParts `json:"parts,omitempty"` // see Selection.Breakdown
 }
 
 // ServeLines adds the answers to AskLines and AskRates.
@@ -108,7 +112,10 @@ func lineShares(rd *ledger.Reader, dir *filestore.Dir, chosen Selection) *LinesA
 			if k.VM != "" && s.accountJournal(r.Owner).ContractAt(r.Owner, r.Start()) != nil {
 				more.InAccount = r.Traffic
 			}
-			shares[k] = lineShare{LineKey: k, Share: shares[k].Add(more), Gap: cmp.Or(r.GapText(), shares[k].Gap)}
+			sum := shares[k]
+			shares[k] = lineShare{
+				LineKey: k, Share: sum.Add(more), Gap: cmp.Or(r.GapText(), sum.Gap), Parts: chosen.Breakdown.add(sum.Parts, k, &r),
+			}
 		}
 	}
 	for _, g := range all.Gaps {

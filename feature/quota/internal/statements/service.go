@@ -1,6 +1,7 @@
 package statements
 
 import (
+	"net/netip"
 	"slices"
 	"time"
 
@@ -13,7 +14,11 @@ func (s *LineIndex) serviceTimes() map[LineKey][]bill.Period {
 	spans := map[LineKey][]bill.Period{}
 	history := s.Tenancy.Read(s.View)
 	vms := s.sourceVMs()
-	if s.VMs == nil {
+	switch {
+	case s.VMs != nil:
+	case s.Account != "":
+		vms = history.VMsOf(s.Account, netip.Prefix{})
+	default:
 		for vm := range history.All() {
 			vms = append(vms, vm)
 		}

@@ -91,10 +91,15 @@ func (s *LineIndex) presentVMs() iter.Seq[*fsm.VM] {
 
 // chosenRows returns the rows and gaps that can be on the chosen lines, or nil if the ledger can't be read, and the index for them.
 func chosenRows(rd *ledger.Reader, dir *filestore.Dir, chosen Selection) (*ledger.RowsAnswer, *LineIndex) {
-	if chosen.VMs == nil {
-		all := rd.RowsSince(dir, chosen.since())
-		return all, NewLineIndex(rd.Node.View(), &rd.Past, chosen)
+	if chosen.VMs != nil {
+		s := NewLineIndex(rd.Node.View(), &rd.Past, chosen)
+		return rd.RowsOfVMs(dir, chosen.since(), s.sourceVMs()), s
 	}
-	s := NewLineIndex(rd.Node.View(), &rd.Past, chosen)
-	return rd.RowsOfVMs(dir, chosen.since(), s.sourceVMs()), s
+	var all *ledger.RowsAnswer
+	if chosen.Account == "" {
+		all = rd.RowsSince(dir, chosen.since())
+	} else {
+		all = rd.RowsOfAccount(dir, chosen.since(), chosen.Account)
+	}
+	return all, NewLineIndex(rd.Node.View(), &rd.Past, chosen)
 }
