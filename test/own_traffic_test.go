@@ -1,6 +1,7 @@
 package test
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
@@ -8,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/internal/testutil/calendar"
 	"github.com/palisade/palisade/internal/testutil/testnet"
 )
@@ -69,6 +71,17 @@ func TestSlowOnlyAnAttackIsWaived(t *testing.T) {
 	if billed < payload*9/10 || waived < leastSYNs*synBytes/2 { // a transfer may wait for its ACKs while the counters are read
 		t.Error("the transfers must be billed, and the flood waived")
 	}
+	l.Eventually(t, "the days add up to the invoice", func() error { // which may grow between the two requests
+		traffic, err := l.Clients["node-2"].TrafficDays(t.Context(), client.TrafficDaysFilter{VM: "guest1", Account: "ann"})
+		billed, waived, _ := bill()
+		for _, line := range traffic.Lines {
+			for _, day := range line.Days {
+				billed, waived = billed-int64(day.In), waived-int64(day.WaivedIn)
+			}
+		}
+		return errors.Join(err, errorUnless(billed == 0 && waived == 0, fmt.Sprint(billed, " billed and ", waived, " waived bytes are left")))
+	})
+	l.says(t, "node-3", "guest1", "traffic", "ann", "--account", "--days")
 
 	l.awaitThreeVoters(t)
 	l.Move(t, "guest1", "node-2")

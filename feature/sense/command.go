@@ -3,6 +3,7 @@ package sense
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 
@@ -21,11 +22,23 @@ type trafficCmd struct {
 	Node  string `placeholder:"ID" help:"Only VMs on this node."`
 
 	Capture flowFlags `embed:""`
+	daysFlags
+}
+
+// Validate refuses flags that do not go together. kong calls it.
+func (c *trafficCmd) Validate() error {
+	if c.Capture.given() && c.wantsDays() {
+		return errors.New("--flows shows what happens now, and --days the past: give the flags of only one")
+	}
+	return c.validateFlows()
 }
 
 func (c *trafficCmd) Run(ctx context.Context, t console.Terminal) error {
 	if c.Capture.given() {
 		return c.showFlows(ctx, t)
+	}
+	if c.wantsDays() {
+		return c.showDays(ctx, t, c.VM, c.Node)
 	}
 	return console.Show(ctx, t, "/v1/traffic", map[string]string{"order": c.Order, "limit": strconv.Itoa(c.Limit), "vm": c.VM, "node": c.Node},
 		func(out *Traffic) error {

@@ -26,8 +26,7 @@ type flowFlags struct {
 
 func (f *flowFlags) given() bool { return f.Flows || f.Seconds != nil || f.Pcap != "" }
 
-// Validate refuses flags that do not go together. kong calls it.
-func (c *trafficCmd) Validate() error {
+func (c *trafficCmd) validateFlows() error {
 	switch {
 	case !c.Capture.given():
 	case !c.Capture.Flows:

@@ -74,8 +74,9 @@ var readingCommands = map[string][]string{ //nolint:gochecknoglobals // a consta
 	"incident ignored": {""}, "incident overrides": {""}, "incident show": {"INCIDENT"}, "incident thresholds": {""}, "invoice": {""},
 	"language export": {"en"}, "list show": {"bad"}, "merge export": {""}, "node show": {"node-1"}, "notify customers preview": {""},
 	"notify sent": {""}, "quota changes": {"NAME"}, "quota history": {"NAME"}, "quota samples": {"--account ACCOUNT"}, "quota show": {"NAME"},
-	"quota statements": {""}, "record": {""}, "report show": {"REPORT"}, "schedule": {""}, "traffic": {""}, "version": {""},
+	"quota statements": {""}, "record": {""}, "report show": {"REPORT"}, "schedule": {""}, "version": {""},
 	"vm ls": {"", "-o json", "--owner ACCOUNT"}, "vm show": {"NAME"}, "vm spoofing": {""},
+	"traffic": {"", "NAME --days", "ACCOUNT --account --days"},
 }
 
 var (
