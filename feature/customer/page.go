@@ -34,6 +34,7 @@ type accountPage struct {
 	Things     []thing // VMs and apps
 	More       string  // says how many VMs are not listed
 	Quotas     []quota
+	Traffic    *trafficSection // nil while traffic is not counted
 	Incidents  []card
 	At         string
 
@@ -84,6 +85,7 @@ type visit struct {
 	texts   language.Texts
 	zone    *time.Location
 	now     time.Time
+	month   string // of the traffic that the visitor asks for; not checked yet
 
 	vms []*fsm.VM
 	out accountPage
@@ -106,6 +108,7 @@ func (v *visit) page(ctx context.Context) *accountPage {
 	v.addFilters()
 	planned = v.addExemptions() || planned
 	v.addQuotas(ctx)
+	v.addTraffic(ctx)
 	v.sum()
 	if planned {
 		v.out.Sentence += " " + v.texts.Text("page_will_restrict")

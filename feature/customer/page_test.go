@@ -19,6 +19,7 @@ import (
 	"github.com/palisade/palisade/httpapi"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/tenancy"
@@ -42,6 +43,7 @@ type bed struct {
 	later   atomic.Int64 // how far the node's clock is ahead
 	doubt   atomic.Bool  // the node's state may be old
 	history []tenancy.Change
+	lines   map[string][]wire.TrafficLine // of the invoice, by account and month
 }
 
 func newBed(t *testing.T) *bed {
@@ -64,7 +66,7 @@ func newBed(t *testing.T) *bed {
 		t.Fatal(err)
 	}
 	feature.Find[feature.CustomerSite](parts.Extras).Customers.Listener, b.site = ln, "http://"+ln.Addr().String()
-	server, err := httpapi.New(api.Options{Backend: b, Routes: parts.Routes,
+	server, err := httpapi.New(api.Options{Backend: b, Routes: parts.Routes, TrafficDays: b.trafficDays,
 		Customers: feature.Find[feature.CustomerSite](parts.Extras).Customers})
 	if err != nil {
 		t.Fatal(err)

@@ -121,6 +121,7 @@ func (p *pages) serve(f api.Fleet, w http.ResponseWriter, r *http.Request) {
 	default:
 		v := &visit{fleet: f, view: view, history: p.past.Read(view), account: account, texts: d.Texts, now: p.node.Now()}
 		_, v.zone = customers.Voice(view, account)
+		v.month = r.URL.Query().Get("month")
 		d.accountPage = v.page(r.Context())
 	}
 	if d.accountPage != nil && r.Method == http.MethodPost {
