@@ -222,13 +222,15 @@ func TestSlowATabOutlivesAnUpgrade(t *testing.T) {
 }
 
 func TestSlowAnEmptyPageOfBillsOffersToCount(t *testing.T) {
-	l := own(t, fleet.Options{Nodes: 1, GuestsPerNode: 2})
+	l := own(t, fleet.Options{Nodes: 1, GuestsPerNode: 2, Config: "[customer]\nlisten = \":8443\"\n"})
 	admin := map[string]string{"scope": "admin", "password": password}
 	if err := l.Call(t.Context(), "node-1", "PUT", "/v1/users/admin", admin, nil); err != nil {
 		t.Fatal(err)
 	}
 	b := open(t, l, "node-1")
 	b.login("admin")
+	b.visit("/vms/" + id(t, l, "guest1"))
+	b.until("the VM's page says how to count", says("[data-billed]", "palisade quota count on"))
 	b.click("Bills")
 	b.until("nothing is counted", says("[data-bills]", "not counted now"))
 	b.click("Count traffic")
@@ -248,4 +250,5 @@ func TestSlowAnEmptyPageOfBillsOffersToCount(t *testing.T) {
 	b.until("the page is left", `!document.querySelector('[data-bills]')`)
 	b.visit("/bills")
 	b.until("the higher share is first", says("[data-near] tbody tr", "guest2"))
+	b.lookAtDays(l)
 }

@@ -35,6 +35,7 @@ export const later = {
   bulkLift: () => import('../components/unblock/BulkLift.svelte'),
   allowances: () => import('../components/accounts/Allowances.svelte'),
   successor: () => import('../components/vms/Successor.svelte'),
+  days: () => import('../features/bills/DaysPanel.svelte'),
   services: () => import('../features/owners/Services.svelte'),
   spoofing: () => import('../features/antispoof/Sources.svelte'),
   advice: () => import('../features/filters/Advice.svelte'),

@@ -918,6 +918,11 @@ export interface components {
         Counting: {
             always: boolean;
         };
+        CountingGap: {
+            end: string;
+            start: string;
+            why: string;
+        };
         Counts: {
             active_bans?: number;
             active_blocks: number;
@@ -3384,15 +3389,63 @@ export interface components {
             uplinks: components["schemas"]["NodeUplink"][];
             vms: components["schemas"]["Busy"][];
         };
+        TrafficAmount: {
+            bytes_in: number;
+            bytes_out: number;
+            used: number;
+            waived_in: number;
+            waived_out: number;
+        };
         TrafficCounting: {
             always: boolean;
             counting: boolean;
+        };
+        TrafficDay: {
+            bytes_in: number;
+            bytes_out: number;
+            day: string;
+            gap?: boolean;
+            used: number;
+            waived_in: number;
+            waived_out: number;
+        };
+        TrafficDays: {
+            counting: boolean;
+            lines: components["schemas"]["TrafficLine"][];
         };
         TrafficGap: {
             end: string;
             start: string;
             vm?: string;
             why: string;
+        };
+        TrafficLine: {
+            account?: string;
+            added: number;
+            allowance: number;
+            also_in_account?: boolean;
+            bytes_in: number;
+            bytes_out: number;
+            corrected_by?: number[];
+            /** @enum {string} */
+            counts: "out" | "in" | "both" | "larger";
+            days?: components["schemas"]["TrafficDay"][];
+            end: string;
+            excess: number;
+            gaps?: components["schemas"]["CountingGap"][];
+            incomplete: string[];
+            late?: components["schemas"]["TrafficAmount"];
+            name?: string;
+            other_vms?: components["schemas"]["TrafficAmount"];
+            start: string;
+            statement?: number;
+            undated?: components["schemas"]["TrafficAmount"];
+            used: number;
+            vm?: string;
+            vms?: components["schemas"]["TrafficShare"][];
+            waived_in: number;
+            waived_out: number;
+            zone: string;
         };
         TrafficOfMonth: {
             counting: boolean;
@@ -3422,6 +3475,15 @@ export interface components {
             tag?: string;
             terms: components["schemas"]["QuotaTerms"];
             vm?: string;
+        };
+        TrafficShare: {
+            bytes_in: number;
+            bytes_out: number;
+            name?: string;
+            used: number;
+            vm: string;
+            waived_in: number;
+            waived_out: number;
         };
         TrafficSource: {
             from?: string;
@@ -4033,6 +4095,7 @@ export const successorStateValues: ReadonlyArray<FlattenedDeepRequired<component
 export const successorsFollowValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Successors"]["follow"]> = ["name", "mac", "address"];
 export const tokenScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Token"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
 export const tokenRequestScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["TokenRequest"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
+export const trafficLineCountsValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["TrafficLine"]["counts"]> = ["out", "in", "both", "larger"];
 export const trafficStatementCountsValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["TrafficStatement"]["counts"]> = ["out", "in", "both", "larger"];
 export const trafficWaiverWaiveValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["TrafficWaiver"]["waive"]> = ["unsolicited", "attacks"];
 export const unblockingActionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Unblocking"]["action"]> = ["lifted", "scheduled", "paused", "excepted"];
@@ -4155,6 +4218,7 @@ export type CountedPageBlock = components["schemas"]["CountedPageBlock"];
 export type CountedPageVM = components["schemas"]["CountedPageVM"];
 export type Counters = components["schemas"]["Counters"];
 export type Counting = components["schemas"]["Counting"];
+export type CountingGap = components["schemas"]["CountingGap"];
 export type Counts = components["schemas"]["Counts"];
 export type Course = components["schemas"]["Course"];
 export type Curve = components["schemas"]["Curve"];
@@ -4452,11 +4516,16 @@ export type Token = components["schemas"]["Token"];
 export type TokenRequest = components["schemas"]["TokenRequest"];
 export type TokenRotation = components["schemas"]["TokenRotation"];
 export type Traffic = components["schemas"]["Traffic"];
+export type TrafficAmount = components["schemas"]["TrafficAmount"];
 export type TrafficCounting = components["schemas"]["TrafficCounting"];
+export type TrafficDay = components["schemas"]["TrafficDay"];
+export type TrafficDays = components["schemas"]["TrafficDays"];
 export type TrafficGap = components["schemas"]["TrafficGap"];
+export type TrafficLine = components["schemas"]["TrafficLine"];
 export type TrafficOfMonth = components["schemas"]["TrafficOfMonth"];
 export type TrafficOfVM = components["schemas"]["TrafficOfVM"];
 export type TrafficQuota = components["schemas"]["TrafficQuota"];
+export type TrafficShare = components["schemas"]["TrafficShare"];
 export type TrafficSource = components["schemas"]["TrafficSource"];
 export type TrafficStatement = components["schemas"]["TrafficStatement"];
 export type TrafficSums = components["schemas"]["TrafficSums"];

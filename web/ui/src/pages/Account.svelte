@@ -116,6 +116,7 @@
           <section class="panel"><header><h2>{t().accounts.services}</h2></header>
             <ul>{#each a.services as s (s.kind + s.name)}<li class="row"><a class="grow" href={serviceHref(s.kind, s.name)}><Name text={s.name} /></a><span class="muted small"><Name text={s.hosts?.join(', ') ?? ''} max={80} /></span></li>{/each}</ul></section>
         {/if}
+        <Later load={later.days} of={{ account: id }} />
         {#if fleet.sees('viewer')}<Later load={later.moments} account={id} />{/if}
       </div>
       <div class="stack">

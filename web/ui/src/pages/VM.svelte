@@ -105,6 +105,7 @@
     <div class="split">
       <div class="stack">
         {#if fleet.sees('viewer')}<TrafficPanel vm={vm.id} active={vm.holds ?? []} />{/if}
+        <Later load={later.days} of={{ vm: vm.id }} />
         {#if vm.migration}<Migration of={vm.migration} />{/if}
         {#if vm.details?.antispoof}<Later load={later.spoofing} vm={vm.id} detail={vm.details.antispoof} onchange={() => live.soon()} />{/if}
         {#if fleet.sees('viewer')}<Later load={later.moments} vm={vm.id} />

@@ -10,14 +10,17 @@
   import { pinchable } from '../../lib/pinch';
   import type { Stretch } from '../../lib/stretch.svelte';
   import { si, visible } from '../../lib/text';
+  import { shortDay } from '../../lib/days';
   import { axisTimes, local } from '../../lib/time';
   import Lanes from './Lanes.svelte';
   type Color = 'bad' | 'accent' | 'warn' | 'pending' | 'ok' | 'move' | 'lost';
-  let { data, labels, height = 190, unit, title, colors = ['accent', 'warn', 'pending', 'ok', 'move', 'bad', 'lost'], dashed = -1, stretch, lanes = [] }: {
+  let { data, labels, height = 190, unit, title, colors = ['accent', 'warn', 'pending', 'ok', 'move', 'bad', 'lost'], dashed = -1, stretch, lanes = [], daily = false }: {
     /** The first row has the times in seconds since 1970. Then there is one row of values for each label. */
     data: (number | null)[][]; labels: string[]; height?: number; unit: string; title: string; colors?: Color[];
     /** Index of the line that is a limit, and not a measured value. It is dashed. */
     dashed?: number; stretch?: Stretch; lanes?: Lane[];
+    /** The times are local midnights, and the values of at most two rows are bars for these days. */
+    daily?: boolean;
   } = $props();
   let box: HTMLDivElement;
   let plot: uPlot | undefined;
@@ -25,7 +28,8 @@
   const color = (i: number) => colors[i % colors.length]!;
 
   const times = $derived((data[0] ?? []) as number[]);
-  const ends = $derived.by((): [number, number] => (stretch ? stretch.window(times.at(-1)) : [times[0] ?? 0, times.at(-1) ?? 1]));
+  const margin = $derived(daily ? 43200 : 0); // for the first and the last bar
+  const ends = $derived.by((): [number, number] => (stretch ? stretch.window(times.at(-1)) : [(times[0] ?? 0) - margin, (times.at(-1) ?? 1) + margin]));
   const cursor = $derived(at === null ? null : (times[at] ?? null));
   /** A short unit follows each number of the axis. A longer one stands above the axis. */
   const axisUnit = $derived(unit.trim().length <= 5 ? unit.trim() : '');
@@ -53,6 +57,7 @@
       cursor: { points: { size: 6 }, drag: { x: !!stretch, y: false, setScale: false }, bind: { dblclick: () => () => (stretch?.show(), null) } },
       scales: { x: { range: () => ends }, y: { range: (_u, _min, max) => [0, Math.max(4, max * 1.1)] } },
       axes: [
+        daily ? { ...axis, size: 30, space: 60, incrs: [1, 2, 7, 14].map((days) => days * 86400), values: (_u, v) => v.map((x) => shortDay(x, language.lang)) } :
         { ...axis, size: 30, space: 70, incrs: [1, 5, 10, 15, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200, 86400], values: (_u, v, _axis, _space, step) => axisTimes(v, step, language.lang) },
         { ...axis, size: axisWidth, values: (_u, v) => v.map((x) => (x ? si(x) + axisUnit : '0')) },
       ],
@@ -61,6 +66,7 @@
         ...labels.map((l, i): uPlot.Series => {
           const c = value(color(i));
           const line = { label: visible(l, 40), stroke: c, width: 1.6, spanGaps: false, points: { show: false } };
+          if (daily) return { ...line, width: 0, fill: c, paths: uPlot.paths.bars!(labels.length === 1 ? { size: [0.8, 48] } : { size: [0.4, 24], align: i ? 1 : -1 }) };
           if (i === dashed) return { ...line, dash: [6, 4] };
           return labels.length === 1 || dashed >= 0 ? { ...line, fill: c + '22' } : line;
         }),
@@ -99,7 +105,7 @@
   }
   const first = $derived(Math.max(0, times.findIndex((x) => x >= ends[0])));
   const last = $derived(Math.max(first, times.findLastIndex((x) => x <= ends[1])));
-  const when = $derived(cursor === null ? '' : local(new Date(cursor * 1000).toISOString(), language.lang));
+  const when = $derived(daily ? shortDay(cursor ?? times[last] ?? 0, language.lang) : cursor === null ? '' : local(new Date(cursor * 1000).toISOString(), language.lang));
   const shown = (row: (number | null)[] | undefined) => {
     const v = at === null ? row?.slice(first, last + 1).findLast((x) => x !== null) : row?.[at];
     return v === null || v === undefined ? '–' : si(v) + unit;
@@ -116,7 +122,7 @@
   {/if}
   <Lanes {lanes} from={ends[0]} to={ends[1]} {cursor} />
   <ul class="legend">
-    {#if cursor !== null}<li class="num" data-cursor>{when}</li>{/if}
+    {#if when}<li class="num" data-cursor>{when}</li>{/if}
     {#each labels as l, i (l)}<li><svg viewBox="0 0 10 10" class={color(i)} aria-hidden="true"><rect width="10" height="10" rx="3" /></svg><bdi>{visible(l, 40)}</bdi> <span class="num muted">{shown(data[i + 1])}</span></li>
     {:else}<li class="muted">{t().drops.none}</li>{/each}
     {#each texts as text (text)}<li><bdi>{text}</bdi></li>{/each}

@@ -5,14 +5,13 @@
   import Loading from '../../components/common/Loading.svelte';
   import Problem from '../../components/common/Problem.svelte';
   import SaveCSV from '../../components/tables/SaveCSV.svelte';
-  import { get, send } from '../../lib/api';
+  import { get } from '../../lib/api';
   import { language, own, t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';
   import { router } from '../../lib/router.svelte';
-  import { fleet } from '../../lib/state.svelte';
   import { bytes, num } from '../../lib/text';
   import type { Account, Page, PageInvoiceLine, QuotaList, TrafficCounting, UsageList } from '../../lib/types';
-  import { ui } from '../../lib/ui.svelte';
+  import CountingOff from './CountingOff.svelte';
   import { en } from './en';
   import Invoice from './Invoice.svelte';
   import Owner from './Owner.svelte';
@@ -55,14 +54,6 @@
     else {
       choose(text);
       matches = ids;
-    }
-  }
-  async function count() {
-    try {
-      await send('PUT', '/v1/traffic-counting', { always: true });
-      live.soon();
-    } catch (e) {
-      ui.fail(e);
     }
   }
   const hours = (n: number) => num(Math.round(n * 100) / 100, language.lang);
@@ -117,13 +108,12 @@
           </a>
         {/if}
       </header>
-      {#if used.invoice.items.length}<div class="scroll"><Invoice lines={used.invoice.items} /></div>
+      {#if used.invoice.items.length}<div class="scroll"><Invoice lines={used.invoice.items} {month} /></div>
       {:else if used.counting}<p class="body muted">{texts.noTraffic}</p>{/if}
       {#if used.invoice.next}<p class="body muted">{texts.more}</p>{/if}
       {#if !used.counting}
         <div class="body">
-          <p class="muted">{texts.notCounting}</p>
-          {#if fleet.sees('admin')}<button type="button" class="btn main" onclick={() => void count()}>{texts.count}</button>{/if}
+          <CountingOff onchange={() => live.soon()} />
         </div>
       {/if}
     </section>
@@ -157,5 +147,4 @@
 
 <style>
   .title select, .title input { width: auto; }
-  p + button { margin-top: 12px; }
 </style>

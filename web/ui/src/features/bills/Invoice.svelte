@@ -4,9 +4,13 @@
   import { own } from '../../lib/i18n.svelte';
   import { bytes } from '../../lib/text';
   import type { InvoiceLine } from '../../lib/types';
+  import { daysTexts } from './daysTexts';
   import { en } from './en';
+  import LineDays from './LineDays.svelte';
   import Owner from './Owner.svelte';
-  let { lines }: { lines: InvoiceLine[] } = $props();
+  let { lines, month }: { lines: InvoiceLine[]; month: string } = $props();
+  const keyOf = (line: InvoiceLine) => JSON.stringify([line.account, line.vm, line.start]);
+  let opened = $state(''); // the key of the line whose days are shown
   const texts = $derived(own(en));
   const unlessZero = (n: number) => (n ? bytes(n) : '–');
   const megabits = (rate: number | undefined) => (rate === undefined ? '?' : (rate / 1e6).toFixed(2));
@@ -23,12 +27,14 @@
     </tr>
   </thead>
   <tbody>
-    {#each lines as line (JSON.stringify([line.account, line.vm, line.start]))}
+    {#each lines as line (keyOf(line))}
+      {@const open = opened === keyOf(line)}
       <tr>
         <Owner of={line} />
         <td data-label={texts.period}>
           <div>
             <span class="num">{day(line.start)} – {day(line.end)}</span>
+            <div><button type="button" class="btn small" aria-expanded={open} onclick={() => (opened = open ? '' : keyOf(line))}>{daysTexts().byDay}</button></div>
             {#if line.statement}<div class="small muted">{texts.statement(line.statement)}</div>{/if}
             {#if line.corrected_by}<div class="small warn">{texts.corrected(line.corrected_by.join(', '))}</div>{/if}
             {#if line.also_in_account}<div class="small muted">{texts.alsoInAccount}</div>{/if}
@@ -44,11 +50,15 @@
         <td data-label={texts.waived} class="right num">{unlessZero(line.waived_in + line.waived_out)}</td>
         <td data-label={texts.percentile} class="right num">{megabits(line.p95_in)} / {megabits(line.p95_out)}</td>
       </tr>
+      {#if open}<tr><td colspan="8" class="days"><LineDays {line} {month} /></td></tr>{/if}
     {/each}
   </tbody>
 </table>
 
 <style>
+  /* The chart takes its width from the table, and must not widen it. */
+  td.days { contain: inline-size; }
+  @media (max-width: 640px) { td.days { display: block; } }
   /* Long names wrap, rather than dates and amounts. */
   @media (min-width: 641px) {
     .num { white-space: nowrap; }
