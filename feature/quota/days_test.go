@@ -223,3 +223,20 @@ func TestWrongRequestsForDays(t *testing.T) {
 		}
 	})
 }
+
+// A VM's traffic from before it had an owner is on its quota's line, but nodes do not report it under the account.
+func TestDaysAskTheNodesOfAnAccountsVMsWithQuotas(t *testing.T) {
+	withHoster(t, func(h *hoster) {
+		h.create("db", "ann")
+		h.create("web", "")
+		h.setQuota("vm:web", state.QuotaTerms{Bytes: 100})
+		h.send("web", 5)
+		h.sell("web", "ann")
+		h.enforce()
+		h.wantDays("account=ann", "ann/web=5 03-25=5 web=5")
+		about, narrow := statements.NewLineIndex(h.View(), h.leader.api.tenancy, statements.Selection{Account: "ann", Now: h.now()}).Subject()
+		if !narrow || !slices.Equal(about.VMs, []string{"web"}) || !slices.Equal(about.Accounts, []string{"ann"}) {
+			t.Errorf("the question is about %+v; narrowed: %v", about, narrow)
+		}
+	})
+}
