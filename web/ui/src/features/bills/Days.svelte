@@ -124,6 +124,7 @@
     white-space: nowrap;
   }
   tbody th {
-    min-width: 7em;
+    min-width: 8em;
+    white-space: normal;
   }
 </style>
