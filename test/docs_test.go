@@ -59,6 +59,7 @@ var recipes = []struct {
 	{page: "guides/support.md", heading: "Support"},
 	{page: "guides/support.md", heading: "The VM is not blocked"},
 	{page: "guides/support.md", heading: "Whom the VM talks to"},
+	{page: "guides/support.md", heading: "The bill is too high"},
 	{page: "guides/incidents.md", heading: "Policies"},
 	{page: "guides/incidents.md", heading: "SYN proxy"},
 	{page: "guides/access.md", heading: "Users", before: "type_password 'correct horse battery'"},
