@@ -74,6 +74,9 @@ func Create(ctx context.Context, o Options) (_ *Container, err error) {
 	if err := unix.Prctl(unix.PR_SET_CHILD_SUBREAPER, 1, 0, 0, 0); err != nil {
 		return nil, fmt.Errorf("become the reaper of containers: %w", err)
 	}
+	if o.Folders, err = resolveFolders(o); err != nil {
+		return nil, err
+	}
 	r.end(ctx, o.ID) // a crash may have left a container with this id
 	c := &Container{o: o, runtime: r, disk: disk{dir: o.Dir}, done: make(chan struct{})}
 	if err := c.disk.mount(ctx, o.Image, o.Limits.Disk); err != nil {

@@ -1,6 +1,7 @@
 package container
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +13,8 @@ import (
 
 	"github.com/opencontainers/runtime-spec/specs-go"
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/apphost/filetree"
 )
 
 // staging is where Options.Files are while the runtime creates the container.
@@ -49,7 +52,7 @@ func (c *Container) stageFiles() (mounts []specs.Mount, _ error) {
 }
 
 func (c *Container) isFolder(path string) bool {
-	root, name, err := c.openRootOf(path)
+	root, name, err := c.openRootOf(c.resolve(path))
 	if err != nil {
 		return false
 	}
@@ -61,7 +64,13 @@ func (c *Container) isFolder(path string) bool {
 // removeMountPoint deletes the empty file that the runtime has created to mount one of Options.Files on. It would otherwise stay in the
 // volume or on the app's disk, where a later version without that file would read it.
 func (c *Container) removeMountPoint(path string) {
-	if _, err := os.Lstat(filepath.Join(c.o.Image, path)); err == nil {
+	path = c.resolve(path)
+	image, err := os.OpenRoot(c.o.Image)
+	if err != nil {
+		return
+	}
+	defer func() { _ = image.Close() }()
+	if _, err := image.Lstat("." + path); err == nil {
 		return
 	}
 	root, name, err := c.openRootOf(path)
@@ -74,14 +83,44 @@ func (c *Container) removeMountPoint(path string) {
 	}
 }
 
+// resolve follows the links in a path of the container, on its disk and in its volume. It leaves a loop for the runtime to report.
+func (c *Container) resolve(path string) string {
+	resolved, err := filetree.Resolve(path, func(path string) (string, bool) {
+		root, name, err := c.openRootOf(path)
+		if err != nil {
+			return "", false
+		}
+		defer func() { _ = root.Close() }()
+		target, err := root.Readlink(name)
+		return target, err == nil
+	})
+	if err != nil {
+		return path
+	}
+	return resolved
+}
+
 // openRootOf opens the folder of this machine that holds a path of the container. name is the path relative to that folder.
 func (c *Container) openRootOf(path string) (root *os.Root, name string, err error) {
-	dir, name := c.disk.root(), "."+path
-	for inside, folder := range c.o.Folders {
-		if rest, ok := strings.CutPrefix(path, inside+"/"); ok {
-			dir, name = folder, rest
-		}
+	inside := filetree.Innermost(slices.Collect(maps.Keys(c.o.Folders)), path)
+	root, err = os.OpenRoot(cmp.Or(c.o.Folders[inside], c.disk.root()))
+	return root, "." + strings.TrimPrefix(path, inside), err
+}
+
+// resolveFolders returns Options.Folders by the paths to which the links of the image lead.
+func resolveFolders(o Options) (map[string]string, error) {
+	image, err := os.OpenRoot(o.Image)
+	if err != nil {
+		return nil, err
 	}
-	root, err = os.OpenRoot(dir)
-	return root, name, err
+	defer func() { _ = image.Close() }()
+	folders := map[string]string{}
+	for _, path := range slices.Sorted(maps.Keys(o.Folders)) { // if two lead to one folder, always the same one wins
+		resolved, err := filetree.ResolveIn(image, path)
+		if err != nil {
+			return nil, err
+		}
+		folders[resolved] = cmp.Or(folders[resolved], o.Folders[path])
+	}
+	return folders, nil
 }

@@ -22,12 +22,13 @@ func TestFilesAreReadOnlyAndLeaveNoTrace(t *testing.T) {
 		os.Mkdir(volume, 0o755), os.Chown(volume, container.Shift, container.Shift),
 		os.WriteFile(filepath.Join(volume, "old"), []byte("data"), 0o644),
 		os.WriteFile(filepath.Join(root, "etc/empty"), nil, 0o644), os.Symlink("/etc/empty", filepath.Join(root, "etc/link")),
-		os.WriteFile(filepath.Join(root, "etc/default"), nil, 0o644),
+		os.WriteFile(filepath.Join(root, "etc/default"), nil, 0o644), os.Symlink("/data", filepath.Join(root, "to-data")),
+		os.Symlink("/bin", filepath.Join(root, "to-bin")),
 	); err != nil {
 		t.Fatal(err)
 	}
 	const secret = "pass\x00\xff\r\nword"
-	paths := []string{"/etc/link", "/etc/default", "/new/folder/file", "/data/new", "/data/old"}
+	paths := []string{"/etc/link", "/etc/default", "/new/folder/file", "/data/new", "/data/old", "/to-data/linked"}
 	files := map[string][]byte{}
 	for _, path := range paths {
 		files[path] = []byte(secret)
@@ -71,10 +72,10 @@ func TestFilesAreReadOnlyAndLeaveNoTrace(t *testing.T) {
 	})
 	_, err := container.Create(t.Context(), container.Options{
 		ID: fmt.Sprintf("test-%d-folder", os.Getpid()), Dir: filepath.Join(filepath.Dir(root), "place"), Image: root,
-		Program: container.Program{Args: []string{"/bin/sh"}}, Files: map[string][]byte{"/bin": nil},
+		Program: container.Program{Args: []string{"/bin/sh"}}, Files: map[string][]byte{"/to-bin": nil},
 		Limits: hostapi.Limits{CPU: 1, Memory: 32 << 20, Disk: 16 << 20, Processes: 8, Files: 64},
 	})
-	if err == nil || !strings.Contains(err.Error(), "/bin is a folder") {
+	if err == nil || !strings.Contains(err.Error(), "/to-bin is a folder") {
 		t.Errorf("a file in place of a folder: %v", err)
 	}
 }

@@ -2,6 +2,7 @@ package container
 
 import (
 	"errors"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -91,8 +92,8 @@ func mounts(o Options) ([]specs.Mount, error) {
 		mount("/sys", "sysfs", "nosuid", "noexec", "nodev", "ro"),
 		mount("/sys/fs/cgroup", "cgroup", "nosuid", "noexec", "nodev", "relatime", "ro"), // Java and Node.js read their memory limit there
 	}
-	for path, folder := range o.Folders {
-		all = append(all, specs.Mount{Destination: path, Type: "bind", Source: folder, Options: []string{"bind", "nosuid", "nodev"}})
+	for _, path := range slices.Sorted(maps.Keys(o.Folders)) { // a folder before those inside it
+		all = append(all, specs.Mount{Destination: path, Type: "bind", Source: o.Folders[path], Options: []string{"bind", "nosuid", "nodev"}})
 	}
 	for name, text := range map[string]string{
 		"resolv.conf": "nameserver " + o.DNS + "\noptions timeout:2 attempts:3\n",

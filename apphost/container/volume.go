@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/apphost/tarball"
 )
 
 // Volume is a file system in a file that outlives containers. Its value is the folder with that file.
@@ -101,6 +102,7 @@ func (v Volume) Usage() (use hostapi.VolumeUse, mounted bool) {
 	blocks := s.Blocks - s.Bfree
 	use.Used = int64(blocks) * s.Bsize
 	use.Percent = int(max(100*blocks/max(blocks+s.Bavail, 1), 100*(s.Files-s.Ffree)/max(s.Files, 1)))
+	use.Empty = tarball.Volume{First: filepath.Join(v.disk().folder(), "data")}.Empty()
 	return use, true
 }
 

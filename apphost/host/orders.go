@@ -42,7 +42,8 @@ func (s *Service) back(ctx context.Context, id string) (placement.Orders, error)
 		if b.Idle, err = s.syncVolumeJob(ctx, b.Back, verdicts[id]); err != nil || b.Idle != "" {
 			return placement.Orders{Back: &b}, err
 		}
-		b.Volume = &hostapi.Volume{Path: b.Volume.Path, Size: b.Volume.Size, Create: b.Volume.Create} // the end of a job must not restart the app
+		// The end of a job must not restart the app.
+		b.Volume = &hostapi.Volume{Path: b.Volume.Path, Size: b.Volume.Size, Create: b.Volume.Create, Merge: b.Volume.Merge}
 	}
 	if b.Idle = cmp.Or(s.abandoned(), verdicts[id].Reason); b.Idle != "" {
 		b.Suspended = false // report the host's own reason, which outlasts the block
@@ -80,6 +81,9 @@ func (s *Service) back(ctx context.Context, id string) (placement.Orders, error)
 	}
 	download, cancel := s.cancelOnUrgentStop(ctx, id)
 	b.Files, b.Config, err = s.images.get(download, b.Image)
+	if err == nil && b.Volume != nil {
+		err = s.fetchSeed(download, &b)
+	}
 	interrupted := download.Err() != nil && ctx.Err() == nil
 	cancel()
 	if interrupted {

@@ -9,6 +9,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync/atomic"
 	"syscall"
 	"time"
 
@@ -101,8 +102,10 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	defer c.Close()
-	gone, outdated := make(chan struct{}), make(chan struct{}, 1)
+	gone, levelKnown := make(chan struct{}), make(chan struct{}, 1)
 	isReplica := orders.Back != nil // a new process for the proxies would interrupt all apps of the entry host
+	var level atomic.Int64          // of the process; negative until it has reported
+	level.Store(-1)
 	go func() {
 		defer close(gone)
 		d := json.NewDecoder(c)
@@ -112,13 +115,17 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 				return // the process has ended, or this connection
 			}
 			u.report(places)
-			if isReplica && len(places) > 0 && places[0].Level < minProcessLevel {
-				loop.Wake(outdated)
+			if isReplica && len(places) > 0 && level.Swap(int64(places[0].Level)) < 0 {
+				loop.Wake(levelKnown)
 			}
 		}
 	}()
 	to, replace := json.NewEncoder(c), false
 	for {
+		if tooOldFor(int(level.Load()), orders.Back) {
+			u.stopApp(ctx, orders.Back)
+			orders, replace = placement.Orders{Stop: true}, true
+		}
 		if err := to.Encode(orders); err != nil {
 			return false, fmt.Errorf("the app's process has ended: %w", err)
 		}
@@ -135,9 +142,7 @@ func (u *unit) talk(ctx context.Context) (bool, error) {
 			return false, errors.New("the app's process has ended unexpectedly and is started again")
 		case <-ctx.Done():
 			return false, nil
-		case <-outdated:
-			u.stopApp(ctx, orders.Back)
-			orders, replace = placement.Orders{Stop: true}, true
+		case <-levelKnown: // a process that is new enough gets the same orders again, which changes nothing
 		case <-u.woken:
 			if orders, err = u.orders(ctx); err != nil {
 				return false, err

@@ -21,7 +21,7 @@ const (
 
 // Level is the capability level of this build. It grows with each kind of assignment that a host of the level below would ignore or get
 // wrong. Hosts report it for their service, and for the process of each placement.
-const Level = 5
+const Level = 6
 
 // MinLevel is the lowest Level of a host's service that the fleet works with, and MinRelease is the first release that has it.
 const (

@@ -5,7 +5,10 @@ import (
 	"io"
 	"net/http"
 	"net/url"
+	"slices"
 	"strings"
+
+	"github.com/palisade/palisade/apphost/filetree"
 )
 
 // Volume is a folder of a container that stays as long as its place.
@@ -25,6 +28,26 @@ type Volume struct {
 	Archive Image  `json:"archive,omitzero"`
 	// Hold is true while the volume moves to another host. The app must not run on either.
 	Hold bool `json:"hold,omitempty"`
+	// Merge is set if the host copies the image's changed files into the volume before each start.
+	Merge *Merge `json:"merge,omitempty"`
+}
+
+// Merge has what a host needs to tell which files of an image have changed.
+type Merge struct {
+	// Seed is a filetree.Listing of the files with which the folders began, and is fetched like an image. A folder that it lacks began with
+	// those of the present image. From the first merge on, the volume has a listing of its own.
+	Seed Image `json:"seed,omitzero"`
+}
+
+// VolumeLevel returns the Level that a volume with these folders needs, or 0 if every supported host can run it.
+func VolumeLevel(folders []string, merge bool) int {
+	hasInner := func(outer string) bool {
+		return slices.ContainsFunc(folders, func(inner string) bool { return inner != outer && filetree.Within(inner, outer) })
+	}
+	if merge || slices.ContainsFunc(folders, hasInner) { // earlier hosts mount folders in any order
+		return 6
+	}
+	return 0
 }
 
 // LiveJobPrefix begins the id of a Copy job that must fail rather than stop the app, whatever Freeze says.
@@ -45,6 +68,8 @@ type VolumeUse struct {
 	Size    int64 `json:"size"`    // bytes; less than Volume.Size if it could not grow
 	Used    int64 `json:"used"`    // bytes
 	Percent int   `json:"percent"` // of the space or of the inodes, whichever is higher
+	// Empty is true if none of its folders has a file.
+	Empty bool `json:"empty,omitempty"`
 }
 
 // VolumeState is what a host says about the volume of a place.

@@ -12,13 +12,14 @@ import (
 	"strings"
 
 	"github.com/klauspost/compress/zstd"
+
+	"github.com/palisade/palisade/apphost/filetree"
 )
 
 const (
 	entryCost = 4096 // bytes of a block of the disk
 	maxIDs    = 65536
 	nobody    = 65534
-	maxLinks  = 40 // as in the kernel
 )
 
 // Unpack writes the files of an image in the fleet's form into an empty folder. shift is added to the user and group ids of the files, and
@@ -121,35 +122,11 @@ func (u *unpacker) entry(h *tar.Header, content io.Reader) error {
 // resolve follows the links in the path of a folder as the container will: a link to /run leads to the image's own /run. The result ends in
 // "/" or is empty.
 func (u *unpacker) resolve(dir string) (string, error) {
-	todo, done := strings.Split(dir, "/"), ""
-	for links := 0; len(todo) > 0; {
-		part := todo[0]
-		todo = todo[1:]
-		if part == "" || part == "." {
-			continue
-		}
-		if part == ".." {
-			done = strings.TrimPrefix(path.Dir("/"+done), "/")
-			continue
-		}
-		next := path.Join(done, part)
-		target, err := u.root.Readlink(next)
-		if err != nil { // no link, or nothing there yet
-			done = next
-			continue
-		}
-		if links++; links > maxLinks {
-			return "", fmt.Errorf("too many links in %q", dir)
-		}
-		if path.IsAbs(target) {
-			done = ""
-		}
-		todo = append(strings.Split(target, "/"), todo...)
+	resolved, err := filetree.ResolveIn(u.root, dir)
+	if err != nil || resolved == "/" {
+		return "", err
 	}
-	if done == "" {
-		return "", nil
-	}
-	return done + "/", nil
+	return resolved[1:] + "/", nil
 }
 
 // folders makes the parent folders that the archive does not contain. It gives them to the container's root, or the app could not write

@@ -213,12 +213,10 @@ func (b *replica) start(ctx context.Context, want *Replica) error {
 	if err := volume.Grow(ctx, want.Volume.Size); err != nil {
 		b.note("the volume keeps its old size until the next start: " + err.Error())
 	}
-	return volume.Use(ctx, func(first string) (err error) {
-		folders, mounted := map[string]string{want.Volume.Path: first}, tarball.Volume{First: first, Shift: container.Shift}
-		for _, path := range cmp.Or(want.Folders, &hostapi.VolumeFolders{}).Paths {
-			if folders[path], err = mounted.Folder(want.Files, path); err != nil {
-				return fmt.Errorf("add %s to the volume: %w", path, err)
-			}
+	return volume.Use(ctx, func(first string) error {
+		folders, err := want.FillVolume(b.dir, tarball.Volume{First: first, Shift: container.Shift})
+		if err != nil {
+			return err
 		}
 		return b.runContainer(ctx, want, folders)
 	})

@@ -12,6 +12,8 @@ import (
 	"strings"
 
 	"golang.org/x/sys/unix"
+
+	"github.com/palisade/palisade/apphost/filetree"
 )
 
 // A volume's first folder is the root of its archive. Its other folders are beside the first one on disk, where the app does not see
@@ -81,10 +83,14 @@ func (v Volume) Seed(image, path string) error {
 		return err
 	}
 	defer func() { _ = top.Close() }()
-	if info, err := top.Stat("." + path); err == nil && !info.IsDir() {
+	resolved, err := filetree.ResolveIn(top, path)
+	if err != nil {
+		return err
+	}
+	if info, err := top.Stat("." + resolved); err == nil && !info.IsDir() {
 		return fmt.Errorf("a volume needs a folder, but %s is a file in the image. To give the app a file, use --file PATH=LOCAL", path)
 	}
-	root, err := top.OpenRoot("." + path)
+	root, err := top.OpenRoot("." + resolved)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
@@ -92,6 +98,37 @@ func (v Volume) Seed(image, path string) error {
 		return err
 	}
 	return errors.Join(Pipe(func(w io.Writer) error { return Pack(root, w, v.Shift) }, v.Unpack), root.Close())
+}
+
+// Folders returns where the folders with these paths in the container are on this machine. The first path is that of the first folder.
+func (v Volume) Folders(image string, paths []string) (_ map[string]string, err error) {
+	folders := map[string]string{paths[0]: v.First}
+	for _, path := range paths[1:] {
+		if folders[path], err = v.Folder(image, path); err != nil {
+			return nil, fmt.Errorf("add %s to the volume: %w", path, err)
+		}
+	}
+	return folders, v.adoptListing()
+}
+
+// Empty reports whether no folder has anything in it. Unlike the other methods, it may be called while a container uses the volume.
+func (v Volume) Empty() bool {
+	others, err := os.ReadDir(v.beside(foldersOnDisk))
+	empty := isEmpty(v.First) && (err == nil || errors.Is(err, fs.ErrNotExist))
+	for _, e := range others {
+		empty = empty && (!e.IsDir() || isEmpty(filepath.Join(v.beside(foldersOnDisk), e.Name())))
+	}
+	return empty
+}
+
+func isEmpty(folder string) bool {
+	f, err := os.Open(folder)
+	if err != nil {
+		return false
+	}
+	defer f.Close()
+	_, err = f.Readdirnames(1)
+	return errors.Is(err, io.EOF)
 }
 
 // Folder returns where a further folder of the volume, with this path in the container, is on this machine. A new folder begins with what

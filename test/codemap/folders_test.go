@@ -107,6 +107,7 @@ var folders = []folder{
 	{"apphost/container", appHosts, "runs a container with runc or crun"},
 	{"apphost/entryhost", appHosts, "balances visitors' requests over an app's replicas"},
 	{"apphost/image", appHosts, "reads and unpacks container images"},
+	{"apphost/filetree", appHosts, "follows links in an image, and tells which of its files have changed"},
 	{"apphost/tunnel", appHosts, "WireGuard tunnels between containers and entry hosts"},
 	{"apphost/execstream", appHosts, "encodes the output and the result of `app exec`"},
 	{"apphost/lender", appHosts, "decides which apps the owner of an app host lets run"},
