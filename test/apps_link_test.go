@@ -17,7 +17,7 @@ const fetcher = "#!/bin/busybox sh\nprintf 'Content-Type: text/plain\\r\\n\\r\\n
 	`/bin/busybox timeout 4 /bin/busybox wget -q -O - "http://$QUERY_STRING" || echo unreachable`
 
 // busyboxImage writes an image that runs a script.
-func busyboxImage(t *testing.T, name, script string, files map[string][]byte) string {
+func busyboxImage(t *testing.T, name, script string, files map[string][]byte, volumes ...string) string {
 	t.Helper()
 	path, err := exec.LookPath("busybox")
 	if err == nil {
@@ -25,7 +25,7 @@ func busyboxImage(t *testing.T, name, script string, files map[string][]byte) st
 	}
 	image := filepath.Join(t.TempDir(), name+".tar")
 	if err == nil {
-		err = fleet.WriteImage(image, name, []string{"/bin/busybox", "sh", "-c", script}, files)
+		err = fleet.WriteImage(image, name, []string{"/bin/busybox", "sh", "-c", script}, files, volumes...)
 	}
 	if err != nil {
 		t.Fatal(err)

@@ -172,6 +172,11 @@ func TestSlowAVolumeOnAHostOfTheLastRelease(t *testing.T) {
 	a.sh("grep -q 'NoNewPrivs:.0' /proc/1/status")                                   // the container has the settings of this build
 	a.sh("head -c 30000000 /dev/zero >/var/log/zeros; echo later >/data/index.html") // more than its disk, and than the old volume
 	a.serves("later")
-	a.do("app volume restore db") // on the same host
+	next := busyboxImage(t, "db", "exit 1", map[string][]byte{"data/index.html": []byte("next\n")})
+	a.do("app update db " + next + " --image-files copy") // the old process would ignore that
+	a.serves("next")
+	a.sh("test -s /var/log/zeros")
+	a.do("app update db --image-files keep")
+	a.do("app volume restore db --previous") // on the same host
 	a.serves("post")
 }

@@ -97,4 +97,20 @@ func TestSlowAVolumeKeepsItsData(t *testing.T) {
 	shows("after it was removed and run again", "image 3 ")
 	l.palisade(t, "app", "volume", "load", "diary", saved)
 	shows("with what was saved while it was stopped", "image 1 2 2 2 3 ")
+
+	// The site's code is in a folder that its image declares. The next image changes it, and declares the parent folder.
+	l.palisade(t, "app", "rm", "diary")
+	version := func(code, declared string) string {
+		const script = `trap exit TERM; cd /srv; /bin/busybox cat site/code >>site/log; /bin/busybox cat site/log >index.html
+/bin/busybox httpd -f -p 8080 -h /srv & wait`
+		return busyboxImage(t, "diary", script, map[string][]byte{"srv/site/code": []byte(code), "srv/site/log": nil}, declared)
+	}
+	l.palisade(t, "app", "run", version("old ", "/srv/site"), "--account", "ann", "--disk", "64MiB", "--volume-size", "32MiB")
+	next := version("new ", "/srv")
+	refused("--image-files", "app", "update", "diary", next)
+	l.palisade(t, "app", "update", "diary", next, "--image-files", "copy", "--wait", "0")
+	shows("after an update that changes files in the volume", "old new ")
+	if shown := l.palisade(t, "app", "show", "diary"); !strings.Contains(shown, "/srv/site /srv,") || strings.Contains(shown, "none, so") {
+		t.Errorf("the volume lacks the new folder, or a copy:\n%s", shown)
+	}
 }

@@ -144,8 +144,12 @@ func WriteSite(path string) error {
 }
 
 // WriteImage writes a container image with some files to a file, in the format of "docker save". The image declares port 8080, so command
-// must listen there.
-func WriteImage(path, name string, command []string, files map[string][]byte) error {
+// must listen there. It also declares the volumes.
+func WriteImage(path, name string, command []string, files map[string][]byte, volumes ...string) error {
+	declared := map[string]struct{}{}
+	for _, folder := range volumes {
+		declared[folder] = struct{}{}
+	}
 	layer, err := archive(files)
 	if err != nil {
 		return err
@@ -153,7 +157,7 @@ func WriteImage(path, name string, command []string, files map[string][]byte) er
 	config, err := json.Marshal(map[string]any{
 		"architecture": runtime.GOARCH, "os": "linux",
 		"rootfs": map[string]any{"type": "layers", "diff_ids": []string{fmt.Sprintf("sha256:%x", sha256.Sum256(layer))}},
-		"config": map[string]any{"ExposedPorts": map[string]any{"8080/tcp": struct{}{}}, "Cmd": command},
+		"config": map[string]any{"ExposedPorts": map[string]any{"8080/tcp": struct{}{}}, "Cmd": command, "Volumes": declared},
 	})
 	if err != nil {
 		return err

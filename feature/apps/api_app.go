@@ -100,7 +100,7 @@ type putAppOutput struct {
 }
 
 func (s *service) putApp(ctx context.Context, f api.Fleet, in *putAppInput) (*putAppOutput, error) {
-	a, err := s.requestedApp(ctx, f, in, in.Body.Image != "")
+	a, volume, err := s.requestedApp(ctx, f, in, in.Body.Image != "")
 	if err != nil {
 		return nil, err
 	}
@@ -108,24 +108,34 @@ func (s *service) putApp(ctx context.Context, f api.Fleet, in *putAppInput) (*pu
 	if err != nil {
 		return nil, err
 	}
-	if err := s.checkMountPoints(ctx, a); err != nil {
+	if err := volume.checkMountPoints(ctx, a); err != nil {
 		return nil, err
 	}
-	out, err := s.storeApp(ctx, f, in.WriteInput, a)
+	volume.warnOfLostFiles(ctx, a, &in.Body)
+	out, err := volume.store(ctx, f, in.WriteInput, a, &in.Body)
 	if err == nil {
 		out.Body.SkippedEntrypoint = skipped
 	}
 	return out, err
 }
 
-// requestedApp returns an app as a request would leave it, except for its command, which depends on the image. withImage is true if the
-// request has an image, or will have one.
-func (s *service) requestedApp(ctx context.Context, f api.Fleet, in *putAppInput, withImage bool) (*state.App, error) {
+// requestedApp returns an app as a request would leave it, except for its command and its volume's policy, which depend on the image.
+// withImage is true if the request has an image, or will have one.
+func (s *service) requestedApp(ctx context.Context, f api.Fleet, in *putAppInput, withImage bool) (*state.App, *volumeChange, error) {
 	v, a, err := readApp(ctx, f, in.Name)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
-	b, known := &in.Body, a != nil
+	volume := s.newVolumeChange(v, in.Name, a)
+	a, err = s.applyRequest(ctx, f, in, withImage, a, volume)
+	return a, volume, err
+}
+
+// applyRequest applies a request to an app, which is nil if it is new.
+func (s *service) applyRequest(
+	ctx context.Context, f api.Fleet, in *putAppInput, withImage bool, a *state.App, volume *volumeChange,
+) (*state.App, error) {
+	v, b, known := volume.view, &in.Body, a != nil
 	if customer := f.Customer(ctx); customer != "" {
 		if err := s.admitChange(v, customer, in, a, withImage); err != nil {
 			return nil, err
@@ -138,16 +148,16 @@ func (s *service) requestedApp(ctx context.Context, f api.Fleet, in *putAppInput
 	case !known && !withImage:
 		return nil, errNeedsImage(in.Name)
 	case !known:
-		if err := s.addDeclaredFolders(ctx, b); err != nil {
-			return nil, err
-		}
 		limits := hostapi.Limits{CPU: 0.5, Memory: 256 << 20, Disk: 1 << 30, Processes: maxProcesses, Files: maxOpenFiles}
 		a = &state.App{ID: in.Name, Fronts: 1, Backs: 1, Limits: limits, Worker: b.Worker, Sticky: !b.Worker}
-		a.OwnHosts = ownHostsByDefault(v, b)
 	case b.Account != nil && *b.Account != a.Account && (a.Account != "" || withImage):
 		return nil, otherAccount(a)
-	default:
-		s.keepDeclaredFolders(ctx, a, b)
+	}
+	if err := volume.addDeclaredFolders(ctx, b, withImage); err != nil {
+		return nil, err
+	}
+	if !known {
+		a.OwnHosts = ownHostsByDefault(v, b)
 	}
 	listen, hadVolume := a.Listen, a.Volume.Path != ""
 	if err := s.change(ctx, a, b); err != nil {
@@ -156,12 +166,15 @@ func (s *service) requestedApp(ctx context.Context, f api.Fleet, in *putAppInput
 	if err := changeLinks(v, a, b); err != nil {
 		return nil, err
 	}
-	if err := s.changeVolume(ctx, v, a, b); err != nil {
+	if err := volume.changeVolume(ctx, a, b); err != nil {
 		return nil, err
 	}
 	if !known {
 		if err := inherit(v, a, b); err != nil {
 			return nil, err
+		}
+		if a.Reuses != "" {
+			volume.takeOver(a)
 		}
 	}
 	if err := cmp.Or(s.checkRoomForCopy(a, hadVolume), checkUnset(a, b)); err != nil {

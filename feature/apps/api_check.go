@@ -19,7 +19,7 @@ type checkAppInput struct {
 
 // checkApp refuses what putApp would refuse with any image, and changes nothing.
 func (s *service) checkApp(ctx context.Context, f api.Fleet, in *checkAppInput) (*feature.Output[apitypes.ImageRequirements], error) {
-	a, err := s.requestedApp(ctx, f, &putAppInput{Name: in.Name, Body: in.Body}, true)
+	a, _, err := s.requestedApp(ctx, f, &putAppInput{Name: in.Name, Body: in.Body}, true)
 	if err != nil {
 		return nil, err
 	}

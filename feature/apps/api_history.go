@@ -70,9 +70,11 @@ func (s *service) rollBack(ctx context.Context, f api.Fleet, in *rollbackInput) 
 	if _, _, err := s.images.Describe(ctx, earlier[i].Image.Digest); err != nil {
 		return nil, api.Refuse(wire.CodeConflict, "the image of version %d can't be read: %s", earlier[i].Version, err)
 	}
+	volume := s.newVolumeChange(f.View(), a.ID, a)
 	a.ReturnTo(earlier[i])
+	a.Hidden = volume.before.Hidden // unless the image is another one
 	a.Newest, a.StopFirst, a.Failed = max(a.Newest, c.Apps[a.ID].Version), in.Body.StopFirst, nil
-	return s.storeApp(ctx, f, in.WriteInput, a)
+	return volume.store(ctx, f, in.WriteInput, a, &apitypes.AppRequest{ImageFiles: in.Body.ImageFiles})
 }
 
 func versionsOf(releases []*state.Release) (all []apitypes.AppVersion) {

@@ -5,7 +5,6 @@ import (
 	"maps"
 	"path/filepath"
 	"slices"
-	"time"
 
 	"github.com/palisade/palisade/apphost/image"
 	"github.com/palisade/palisade/feature/apps/internal/state"
@@ -14,7 +13,7 @@ import (
 
 // checkMountPoints refuses mounts that conflict with the image: a volume on a file, a config file on a folder, or a config file whose
 // parent is a file. The check reads the whole image, so it runs only for paths that the request adds.
-func (s *service) checkMountPoints(ctx context.Context, a *state.App) error {
+func (c *volumeChange) checkMountPoints(ctx context.Context, a *state.App) error {
 	before, _ := state.Apps.Decode(a.Stored)
 	mounts := map[string]image.Kind{}
 	for _, folder := range a.AllFolders() {
@@ -34,21 +33,17 @@ func (s *service) checkMountPoints(ctx context.Context, a *state.App) error {
 	if len(mounts) == 0 {
 		return nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
-	defer cancel()
-	paths := slices.Concat(slices.Sorted(maps.Keys(mounts)), slices.Sorted(maps.Keys(parents)))
-	found, err := s.images.Lookup(ctx, a.Image.Digest, paths)
-	if err != nil { // this fails open, because the host checks the paths again, and reports why the version does not start
-		s.node.Log.Info("the paths of an app were not compared with its image", "app", a.ID, "error", err)
+	tree := c.tree(ctx, a.Image.Digest)
+	if tree == nil { // this fails open, because the host checks the paths again, and reports why the version does not start
 		return nil
 	}
-	for _, path := range paths {
-		switch {
-		case mounts[path] == image.Folder && found[path] == image.File:
+	for _, path := range slices.Concat(slices.Sorted(maps.Keys(mounts)), slices.Sorted(maps.Keys(parents))) {
+		switch found := tree.Kind(path); {
+		case mounts[path] == image.Folder && found == image.File:
 			return refuseVolumeOnFile(path, "a file in the image")
-		case mounts[path] == image.File && found[path] == image.Folder:
+		case mounts[path] == image.File && found == image.Folder:
 			return api.RefuseField("body.set_files", nil, "has %q, which is a folder in the image; add the name of the file", path)
-		case parents[path] && found[path] == image.File:
+		case parents[path] && found == image.File:
 			return api.RefuseField("body.set_files", nil, "has a path below %q, which is a file in the image", path)
 		}
 	}

@@ -88,6 +88,9 @@ func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) ap
 		Args: a.Args, VolumeFolders: a.Folders, Files: a.FilePaths(),
 	}
 	out.ImageSource = a.ImageSource
+	if place := p.Places[p.VolumeOf(a).Place]; a.Hidden != nil && (place == nil || place.Merge == nil) {
+		out.Warnings = []apitypes.AppWarning{hiddenWarning(a.Hidden)}
+	}
 	serves, failed := false, ""
 	for _, place := range p.OfApp[a.ID] {
 		if a.Disowns(place) {

@@ -88,7 +88,8 @@ func inherit(v *fsm.View, a *state.App, b *apitypes.AppRequest) error {
 	if old := c.Ended[a.ID]; old != nil && a.Listen == 0 && portTaken(v, old, 0) == "" {
 		a.Listen = old.Listen
 	}
-	err := inheritVolume(a, slices.DeleteFunc(c.KeptOf(a.ID, a.Account), func(kept *state.Volume) bool { return kept.Kept.Replaced }))
+	candidates := slices.DeleteFunc(c.KeptOf(a.ID, a.Account), func(kept *state.Volume) bool { return kept.Kept.Replaced })
+	err := inheritVolume(a, cmp.Or(b.Volume, &state.VolumeSpec{}).Size, candidates)
 	if kept := c.Kept[a.Reuses]; kept != nil {
 		inheritSecrets(v, a, b, &kept.Kept.Secrets)
 	}
@@ -110,28 +111,30 @@ func inheritSecrets(v *fsm.View, a *state.App, b *apitypes.AppRequest, kept *sta
 	}
 }
 
-// inheritVolume prefers a kept volume that matches the request. Otherwise it takes the newest that shares a folder with it, because a
-// volume may have gained size and folders since the command that first ran the app.
-func inheritVolume(a *state.App, candidates []*state.Volume) error {
+// inheritVolume prefers a kept volume that matches the request. Otherwise it takes the newest that overlaps one of its folders, because a
+// volume may have gained size and folders since the command that first ran the app. It grows only to a size that was asked for.
+func inheritVolume(a *state.App, askedSize int64, candidates []*state.Volume) error {
 	foldersOf := func(kept *state.Volume) []string { return append([]string{kept.Kept.Spec.Path}, kept.Kept.Folders...) }
-	for _, kept := range candidates {
-		if kept.Kept.Spec.Size == a.Volume.Size && a.SetFolders(a.AllFolders(), foldersOf(kept)) {
-			a.Reuses, a.Tenure = kept.Place, kept.Tenure // the id of the volume's place has that tenure
-			return nil
-		}
+	asked := a.AllFolders()
+	i := slices.IndexFunc(candidates, func(kept *state.Volume) bool {
+		return kept.Kept.Spec.Size == a.Volume.Size &&
+			!slices.ContainsFunc(foldersOf(kept), func(folder string) bool { return !slices.Contains(asked, folder) })
+	})
+	if i < 0 {
+		i = slices.IndexFunc(candidates, func(kept *state.Volume) bool {
+			return slices.ContainsFunc(asked, func(folder string) bool { return covers(foldersOf(kept), folder) }) ||
+				slices.ContainsFunc(foldersOf(kept), func(folder string) bool { return covers(asked, folder) })
+		})
 	}
-	for _, kept := range candidates {
-		folders := foldersOf(kept)
-		added := slices.DeleteFunc(a.AllFolders(), func(folder string) bool { return slices.Contains(folders, folder) })
-		if len(added) == len(a.AllFolders()) {
-			continue
-		}
-		a.SetFolders(slices.Concat(folders, added), folders)
-		if why := state.FoldersFault(a.AllFolders()); why != "" {
-			return api.RefuseField("body.volume", nil, "with the folders of the kept volume %s, it %s", kept.Place, why)
-		}
-		a.Reuses, a.Tenure, a.Volume.Size = kept.Place, kept.Tenure, max(a.Volume.Size, kept.Kept.Spec.Size)
-		break
+	if i < 0 {
+		return nil
 	}
+	kept, folders := candidates[i], foldersOf(candidates[i])
+	a.SetFolders(slices.Concat(folders, slices.DeleteFunc(asked, func(folder string) bool { return covers(folders, folder) })), folders)
+	if why := state.FoldersFault(a.AllFolders(), folders); why != "" {
+		return api.RefuseField("body.volume", nil, "with the folders of the kept volume %s, it %s", kept.Place, why)
+	}
+	a.Reuses, a.Volume.Size = kept.Place, max(askedSize, kept.Kept.Spec.Size)
+	a.Tenure = kept.Tenure // the id of the volume's place has that tenure
 	return nil
 }

@@ -27,6 +27,7 @@ func volumeStatus(p *live.Snapshot, a *state.App) *apitypes.AppVolume {
 	}
 	v, out := p.VolumeOf(a), &apitypes.AppVolume{Path: a.Volume.Path, Size: a.Volume.Size, Reused: a.Reuses != ""}
 	out.Replaced = p.ReplacedVolume(a)
+	out.Automatic, out.ImageFiles, out.Temporary, out.Failover = a.Policy.Automatic, a.Policy.ImageFiles, a.OnlyTemporary(), a.Policy.Failover
 	if v.Job != nil {
 		out.Job, out.Restoring = v.Job.ID, v.Restoring()
 	}
@@ -56,7 +57,7 @@ func volumeStatus(p *live.Snapshot, a *state.App) *apitypes.AppVolume {
 }
 
 // changeVolume applies a request's volume settings to an app. Call it after the request's other fields are applied.
-func (s *service) changeVolume(ctx context.Context, view *fsm.View, a *state.App, b *apitypes.AppRequest) error {
+func (c *volumeChange) changeVolume(ctx context.Context, a *state.App, b *apitypes.AppRequest) error {
 	before, asked := *a, cmp.Or(b.Volume, &state.VolumeSpec{})
 	if b.Volume != nil {
 		a.Volume.Path = cmp.Or(a.Volume.Path, asked.Path)
@@ -70,12 +71,11 @@ func (s *service) changeVolume(ctx context.Context, view *fsm.View, a *state.App
 		a.DailyCopy, a.CopyMode = true, state.CopyAuto
 	}
 	changeCopies(a, b)
-	hidden := hiddenFolders(view, &before, a)
-	switch why := a.VolumeFault(state.MaxVolumeBytes); {
+	// A new image comes with a new disk, so an automatic folder hides nothing that would have stayed.
+	hidden := slices.DeleteFunc(hiddenFolders(c.view, &before, a), func(folder string) bool { return slices.Contains(c.automatic, folder) })
+	switch why := a.VolumeFault(state.MaxVolumeBytes, before.AllFolders()); {
 	case asked.Path == "" && len(b.VolumeFolders) > 0:
 		return api.RefuseField("body.volume_folders", nil, "needs volume.path, the first folder")
-	case b.NoVolume && asked.Path == "" && before.Volume.Path != "":
-		return api.RefuseField("body.no_volume", true, `can't remove the volume of an app; "palisade app rm" deletes the app with its data`)
 	case a.Volume.Path == "" && b.Volume != nil:
 		return api.RefuseField("body.volume", nil, "needs a folder; name one with --volume")
 	case a.DailyCopy && a.Volume.Path == "":
@@ -86,13 +86,17 @@ func (s *service) changeVolume(ctx context.Context, view *fsm.View, a *state.App
 		return api.RefuseField("body.volume", nil, "%s", why)
 	case a.Volume.Size < before.Volume.Size:
 		return api.RefuseField("body.volume", nil, "has %d MiB and can't shrink; save it, and load it into a new app", before.Volume.Size>>20)
+	case len(c.unsaved) > 0 && !b.DiscardFiles:
+		return api.RefuseField("body.discard_files", nil, `is needed, because the present image declares VOLUME %s, which the app does not keep, `+
+			`so this update deletes what it has written there. Save that first, for example with "palisade app exec %s -- tar -cf - FOLDER", `+
+			`and send it back afterwards. The new image's folders are then kept, unless you give --no-volume`, pathList(c.unsaved), a.ID)
 	case len(hidden) > 0 && !b.DiscardFiles:
 		return api.RefuseField("body.discard_files", nil, `is needed, because the volume would hide what the app has written to %s. `+
 			`Save those files first, for example with "palisade app exec %s -- tar -cf - FOLDER"`, strings.Join(hidden, ", "), a.ID)
 	case before.Volume.Path == "", a.Volume == before.Volume && slices.Equal(a.Folders, before.Folders):
 		return nil
 	}
-	return s.checkGrowth(ctx, view, a)
+	return c.checkGrowth(ctx, c.view, a)
 }
 
 // hiddenFolders returns the folders that a change adds to the volume of an app whose replicas may have written there. A new folder

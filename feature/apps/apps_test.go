@@ -252,10 +252,16 @@ func (b *bed) plan1(hosts ...*machine) {
 		}
 	}
 	for _, m := range hosts {
-		index := b.View().Index() // with the keys that the hosts before have reported
-		wait.Until(b.t, "the catalog is new", func() bool { return b.catalogs.Index() >= index })
+		b.awaitCatalog() // with the keys that the hosts before have reported
 		m.follow()
 	}
+}
+
+// awaitCatalog waits until the cache has the present state.
+func (b *bed) awaitCatalog() {
+	b.t.Helper()
+	index := b.View().Index()
+	wait.Until(b.t, "the catalog is new", func() bool { return b.catalogs.Index() >= index })
 }
 
 func code(err error) wire.Code {

@@ -2,6 +2,7 @@ package apps
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"crypto/tls"
@@ -43,12 +44,20 @@ type bed struct {
 
 func newBed(t testing.TB, configure ...func(*Config)) *bed {
 	t.Helper()
+	return bedOf(t, apitest.New(t), configure...)
+}
+
+func bedOf(t testing.TB, fleet *apitest.Fleet, configure ...func(*Config)) *bed {
+	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatal(err)
 	}
-	b := &bed{Fleet: apitest.New(t), t: t}
-	authority := b.Form()
+	b := &bed{Fleet: fleet, t: t}
+	authority := b.Authority()
+	if authority == nil {
+		authority = b.Form()
+	}
 	cfg := &Config{Addresses: []string{l.Addr().String()}}
 	for _, change := range configure {
 		change(cfg)
@@ -138,6 +147,21 @@ func (b *bed) later(d time.Duration) {
 // call calls the API as an admin. It fails unless the answer has this status.
 func call[T any](b *bed, method, path string, body any, status int, header ...string) (out T) {
 	b.t.Helper()
+	w := b.request(method, path, body, header...)
+	if w.Code != status {
+		b.t.Fatalf("%s %s: %d, want %d: %s", method, path, w.Code, status, w.Body)
+	}
+	if w.Body.Len() > 0 {
+		if err := json.Unmarshal(w.Body.Bytes(), &out); err != nil {
+			b.t.Fatal(err)
+		}
+	}
+	return out
+}
+
+// request is call for an answer with any status.
+func (b *bed) request(method, path string, body any, header ...string) *httptest.ResponseRecorder {
+	b.t.Helper()
 	r, ok := body.(io.Reader)
 	if !ok {
 		text, err := json.Marshal(body)
@@ -154,15 +178,7 @@ func call[T any](b *bed, method, path string, body any, status int, header ...st
 	}
 	w := httptest.NewRecorder()
 	b.api.ServeHTTP(w, q)
-	if w.Code != status {
-		b.t.Fatalf("%s %s: %d, want %d: %s", method, path, w.Code, status, w.Body)
-	}
-	if w.Body.Len() > 0 {
-		if err := json.Unmarshal(w.Body.Bytes(), &out); err != nil {
-			b.t.Fatal(err)
-		}
-	}
-	return out
+	return w
 }
 
 // machine is a host whose containers exist only in its reports.
@@ -175,6 +191,7 @@ type machine struct {
 	keys   map[string]hostapi.Key // of tunnels
 	want   hostapi.Assignments
 	sent   uint64                                 // bytes that each back has sent, as this front reports
+	level  int                                    // of its service; 0 for that of this build
 	says   func(b hostapi.Back, p *hostapi.Place) // changes what is reported about a back; may be nil
 }
 
@@ -225,7 +242,7 @@ func (m *machine) follow() {
 // tell reports that everything works, unless says changes that.
 func (m *machine) tell() {
 	m.b.t.Helper()
-	r := hostapi.Report{Revision: m.want.Revision, Level: hostapi.Level}
+	r := hostapi.Report{Revision: m.want.Revision, Level: cmp.Or(m.level, hostapi.Level)}
 	for _, b := range m.want.Backs {
 		p := m.place(b.ID)
 		if b.Ending {

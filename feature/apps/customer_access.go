@@ -167,17 +167,24 @@ func (s *service) admitDomain(ctx context.Context, c *state.Catalog, a *state.Ap
 // noRoom is what a customer is told in place of what the hosts lack.
 const noRoom = "the fleet has too few app hosts that can run it now; ask for less, try --stop-first for a new version, or ask the hoster"
 
+// shownToCustomers reports whether a reason of the scheduler says nothing about hosts and other apps.
+func shownToCustomers(reason string) bool {
+	switch reason {
+	case "", scheduler.VolumeLost, scheduler.VolumeMoving, scheduler.VolumePaused, scheduler.CopyAwaited:
+		return true
+	}
+	return strings.HasPrefix(reason, scheduler.OldVersion+scheduler.CopyFailed)
+}
+
 // statusFor returns the status of an app as the caller may see it. A customer learns nothing about hosts, other apps and blocks.
 func (s *service) statusFor(ctx context.Context, f api.Fleet, p *live.Snapshot, a *state.App, leader leaderAnswer) apitypes.AppStatus {
 	if f.Customer(ctx) == "" {
 		return s.status(p, a, leader)
 	}
-	switch leader.short[a.ID] {
-	case "", scheduler.VolumeLost, scheduler.VolumeMoving, scheduler.VolumePaused:
-	default:
+	if !shownToCustomers(leader.short[a.ID]) {
 		leader.short = map[string]string{a.ID: noRoom}
 	}
-	if a.Failed != nil && a.Failed.Place == "" {
+	if a.Failed != nil && a.Failed.Place == "" && !strings.HasPrefix(a.Failed.Reason, scheduler.CopyFailed) {
 		shown := *a
 		shown.Failed = &state.FailedVersion{Version: a.Failed.Version, Reason: noRoom, At: a.Failed.At}
 		a = &shown

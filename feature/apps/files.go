@@ -53,10 +53,13 @@ func hasFiles(dir string) bool {
 func usedImages(c *state.Catalog) map[string]bool {
 	used := map[string]bool{}
 	for _, a := range c.Apps {
-		used[a.Image.Digest] = true
+		used[a.Image.Digest], used[a.Policy.Seed.Digest] = true, true
 	}
 	for _, p := range c.Places {
 		used[p.Image.Digest] = true
+		if p.Merge != nil {
+			used[p.Merge.Seed.Digest] = true
+		}
 	}
 	for _, v := range c.Volumes {
 		used[v.Copies.Newest.Archive.Digest], used[v.Copies.Previous.Archive.Digest] = true, true
@@ -66,7 +69,7 @@ func usedImages(c *state.Catalog) map[string]bool {
 	}
 	for _, v := range c.Kept {
 		used[v.Copies.Newest.Archive.Digest], used[v.Copies.Previous.Archive.Digest] = true, true
-		used[v.Saved.Digest] = true
+		used[v.Saved.Digest], used[v.Kept.Image.Digest], used[v.Kept.Policy.Seed.Digest] = true, true, true
 	}
 	for _, r := range c.Releases {
 		used[r.Image.Digest] = true

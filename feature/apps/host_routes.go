@@ -180,7 +180,8 @@ func (s *service) sendImage(ctx context.Context, f api.Fleet, in *digestInput, w
 		isImage := !p.Front && p.Image.Digest == in.Digest && a != nil && c.Stopped[a.Account] == nil
 		isArchive := v != nil && v.Place == p.ID && v.Loads() && v.Job.Archive.Digest == in.Digest
 		isInput := slices.ContainsFunc(c.Execs[p.ID], func(e *state.Exec) bool { return e.Runs() && e.Input.Digest == in.Digest })
-		if isImage || isArchive || isInput {
+		isSeed := p.Merge != nil && p.Merge.Seed.Digest == in.Digest
+		if isImage || isSeed || isArchive || isInput {
 			file, err := s.images.Open(ctx, in.Digest)
 			if err != nil {
 				return api.Refuse(wire.CodeNotReady, "this node can't get the image now: %s", err)

@@ -84,7 +84,7 @@ func sameContainer(a, b *state.App) bool {
 	return a.Image.Digest == b.Image.Digest && a.Port == b.Port && a.Limits == b.Limits && slices.Equal(a.Sealed, b.Sealed) &&
 		a.HealthCheck() == b.HealthCheck() &&
 		slices.Equal(a.Command, b.Command) && slices.Equal(a.Args, b.Args) &&
-		a.Volume == b.Volume && slices.Equal(a.Folders, b.Folders) && a.Restarts == b.Restarts &&
+		a.Volume == b.Volume && slices.Equal(a.Folders, b.Folders) && a.Restarts == b.Restarts && a.MergesImageFiles() == b.MergesImageFiles() &&
 		(a.Before == nil || b.Before != nil && a.Before.Asked.Equal(b.Before.Asked))
 }
 

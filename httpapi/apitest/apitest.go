@@ -382,6 +382,13 @@ func (f *Fleet) Form() *pki.Authority {
 	return a
 }
 
+// Authority returns the fleet's certificate authority, or nil if the fleet is not formed.
+func (f *Fleet) Authority() *pki.Authority {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	return f.authority
+}
+
 // Admit makes a node a member of the fleet that Form formed.
 func (f *Fleet) Admit(id string) {
 	f.Apply(fsm.CreateJoinToken{ID: "of-" + id, Hash: [32]byte{1}, TTL: time.Minute})

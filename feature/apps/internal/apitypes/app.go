@@ -70,10 +70,12 @@ type AppRequest struct {
 
 	Volume        *state.VolumeSpec `json:"volume,omitempty" doc:"A folder that stays through updates, for an app with one replica. It can grow; an empty path keeps its folders"`
 	VolumeFolders []string          `json:"volume_folders,omitempty" maxItems:"15" doc:"More folders in the volume. With its path, they must include all that it has"`
-	NoVolume      bool              `json:"no_volume,omitempty" doc:"Do not keep the folders that the image declares with VOLUME. By default, a new app's volume has them"`
+	NoVolume      bool              `json:"no_volume,omitempty" doc:"Do not keep the folders that the image declares with VOLUME. By default, the volume gets those of each image, except temporary ones. The choice stays for later images"`
 	DiscardFiles  bool              `json:"discard_files,omitempty" doc:"Add folders to the volume although what the app has written to them is lost"`
 	DailyCopy     *bool             `json:"daily_copy,omitempty" doc:"Copy the volume to the nodes every day; true by default"`
 	StopForCopy   *bool             `json:"stop_for_copy,omitempty" doc:"Stop the app for a copy, instead of freezing its volume. By default, an app with the daily copy is not stopped"`
+	ImageFiles    string            `json:"image_files,omitempty" enum:"copy,keep" doc:"What happens when an image changes files that the volume hides. copy: the volume is copied, and then gets these files; nothing is deleted. keep: its files stay, with a warning. Until one is chosen, such a change in an automatic folder is refused"`
+	Failover      *bool             `json:"failover,omitempty" doc:"For a volume with only temporary folders: if its app host is paused or lost, start elsewhere without its files"`
 }
 
 // LinkRequest adds a port of a VM or a worker to the links of an app.
@@ -100,8 +102,9 @@ type AppTransfer struct {
 
 // AppRollback is the body of POST /v1/apps/{name}/rollback.
 type AppRollback struct {
-	Version   int  `json:"version,omitempty" minimum:"0" doc:"One of the app's earlier_versions; by default the first of them"`
-	StopFirst bool `json:"stop_first,omitempty" doc:"As in PUT /v1/apps/{name}"`
+	Version    int    `json:"version,omitempty" minimum:"0" doc:"One of the app's earlier_versions; by default the first of them"`
+	StopFirst  bool   `json:"stop_first,omitempty" doc:"As in PUT /v1/apps/{name}"`
+	ImageFiles string `json:"image_files,omitempty" enum:"copy,keep" doc:"As in PUT /v1/apps/{name}"`
 }
 
 // TaskRequest is the body of POST /v1/apps/{name}/tasks.

@@ -55,6 +55,8 @@ type AppStatus struct {
 	VolumeFolders     []string `json:"volume_folders,omitempty" doc:"The folders of its volume besides volume.path"`
 	SkippedEntrypoint []string `json:"skipped_entrypoint,omitempty" doc:"The ENTRYPOINT that command replaces. Only in the response to a new image or command"`
 
+	Warnings []AppWarning `json:"warnings,omitempty" doc:"Except for files_hidden, they are only in the response to the change that causes them"`
+
 	OwnHosts    bool `json:"own_hosts,omitempty" doc:"It is kept to the hoster's own hosts"`
 	StopTimeout int  `json:"stop_timeout,omitempty" doc:"Seconds that a replica has to end; missing for the default of 30"`
 }

@@ -30,6 +30,11 @@ type AppVolume struct {
 	LastCopyJob  *state.VolumeResult `json:"last_copy_job,omitempty" doc:"The last such job that has ended"`
 
 	LiveDailyCopy bool `json:"live_daily_copy,omitempty" doc:"The daily copy fails rather than stop the app, because an upgrade has turned it on"`
+
+	Automatic  []string `json:"automatic,omitempty" doc:"The folders that it has because an image declares them. Missing for a volume of 0.11 until its next image"`
+	ImageFiles string   `json:"image_files,omitempty" enum:"copy,keep" doc:"As in PUT /v1/apps/{name}; missing until it is chosen"`
+	Temporary  bool     `json:"temporary,omitempty" doc:"It has only temporary folders, such as /tmp"`
+	Failover   bool     `json:"failover,omitempty" doc:"As in PUT /v1/apps/{name}"`
 }
 
 // VolumeRestore is the body of POST /v1/apps/{name}/volume/restore.

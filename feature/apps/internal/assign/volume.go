@@ -15,7 +15,7 @@ func assignVolume(c *state.Catalog, a *state.App, p *state.Placement, b *hostapi
 	}
 	v := c.VolumeOf(a)
 	b.Version, b.Volume = p.Version, &hostapi.Volume{Path: a.Volume.Path, Size: p.Volume, Create: !v.Made}
-	b.Volume.Freeze = a.FreezesForCopy()
+	b.Volume.Freeze, b.Volume.Merge = a.FreezesForCopy(), p.Merge
 	b.Volume.Hold = p.ID != v.Place || v.Old != "" || v.Job != nil && v.Job.Move
 	switch {
 	case p.ID != v.Place:

@@ -84,6 +84,7 @@ type showCmd struct {
 func (c *showCmd) Run(ctx context.Context, t console.Terminal) error {
 	return console.Show(ctx, t, appPath(c.Name), nil, func(a *apitypes.AppStatus) error {
 		defer warnOfSpace(t, a)
+		defer printWarnings(t, a)
 		l := a.Limits
 		if err := t.PrintTable([]string{"FIELD", "VALUE"}, [][]string{
 			{"state", a.State}, {"reason", a.Reason}, {"addresses", strings.Join(a.Addresses, " ")}, {"account", a.Account}, {"image", a.Image},
@@ -92,7 +93,7 @@ func (c *showCmd) Run(ctx context.Context, t console.Terminal) error {
 				offerText(hostapi.Offer{CPU: l.CPU, Memory: l.Memory, Disk: l.Disk})},
 			{"health check", a.Health}, {"timeout", fmt.Sprintf("%d s", a.Timeout)}, {"earlier versions", apitypes.VersionList(a.Earlier)},
 			{"same replica for a visitor", strconv.FormatBool(a.Sticky)}, {"command", strings.Join(a.Command, " ")},
-			{"volume", volumeText(a)}, {"copy of the volume", copyText(a)},
+			{"volume", volumeText(a)}, {"copy of the volume", copyText(a)}, {"image's changed files", imageFilesText(a)},
 			{"stop timeout", fmt.Sprintf("%d s", cmp.Or(a.StopTimeout, state.DefaultStopTimeout))},
 			{"only the hoster's own hosts", strconv.FormatBool(a.OwnHosts)},
 			{"variables", strings.Join(a.Variables, " ")}, {"files", strings.Join(a.Files, " ")},

@@ -92,11 +92,9 @@ func saveKeptOnNode(ctx context.Context, t console.Terminal, name string) (path 
 	return "", ctx.Err()
 }
 
-// noteKeptVolume says whether a new app has got the volume that a stopped one has left, if there is one.
-func noteKeptVolume(ctx context.Context, t console.Terminal, a *apitypes.AppStatus) {
-	if a.Volume.Reused {
-		t.Note("The app begins with the kept volume of the stopped app %s, and with its variables and files.\n", a.Name)
-	} else if v, err := findKept(ctx, t, a.Name); err == nil {
-		t.Note("The app gets a new volume: the kept one, %s, has another path, size or account.\n", v.ID)
+// noteUnusedVolume says so if a stopped app has left a volume that the new one with its name has not got.
+func noteUnusedVolume(ctx context.Context, t console.Terminal, app string) {
+	if v, err := findKept(ctx, t, app); err == nil {
+		t.Note("The app does not get the kept volume %s, which has other folders or another account.\n", v.ID)
 	}
 }

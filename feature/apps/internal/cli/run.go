@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -53,11 +54,13 @@ type runCmd struct {
 	Memory       host.Size     `placeholder:"SIZE" help:"Memory of each replica; 256MiB by default."`
 	Disk         host.Size     `placeholder:"SIZE" help:"What each replica can write; 1GiB by default."`
 	Volume       []string      `sep:"none" placeholder:"PATH" help:"Folder that stays through updates, for an app with one replica. Repeat it for more folders in the same volume."`
-	NoVolume     bool          `sets:"no_volume" help:"Do not keep the folders that the image declares with VOLUME. By default, a new app's volume has them."`
+	NoVolume     bool          `sets:"no_volume" help:"Do not keep the folders that the image declares with VOLUME. By default, the volume gets those of each image, except temporary ones."`
 	DiscardFiles bool          `sets:"discard_files" help:"Add a --volume to an existing app although what it has written to that folder is lost."`
 	VolumeSize   host.Size     `placeholder:"SIZE" help:"Size of the volume; 1GiB by default. It can grow later."`
 	DailyCopy    *bool         `negatable:"" help:"Copy the volume to the nodes every day; on by default."`
 	StopForCopy  *bool         `negatable:"" help:"Restart the app for each copy, so that it saves what it has only in memory. By default, an app with the daily copy keeps running."`
+	ImageFiles   string        `sets:"image_files" placeholder:"copy|keep" help:"When an image changes files that the volume hides: copy writes them into the volume, after a copy of it; keep leaves the old ones, and warns. The app remembers the choice."`
+	Failover     *bool         `negatable:"" sets:"failover" help:"If the volume has only temporary folders: start elsewhere without its files when its app host is paused or lost."`
 	Wait         time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
 
 	KeepEntrypoint bool `help:"The words after -- replace only the image's CMD, as with docker run."`
@@ -141,26 +144,23 @@ func (c *runCmd) run(ctx context.Context, t console.Terminal, typed console.Argu
 	case target.image != nil && mayCreate && (c.Account == "" || c.Account == old.Account):
 		t.Note("This is a new version of the app %s of %s.\n", name, cmp.Or(old.Account, "no account"))
 	}
-	var volumes []string
 	if target.image != nil {
-		image, err := c.upload(ctx, t, target, &body)
-		if err != nil {
+		if err := c.upload(ctx, t, target, &body); err != nil {
 			return err
 		}
-		volumes = image.Volumes
 	}
 	var status apitypes.AppStatus
 	if err := t.Put(ctx, appPath(name), body, &status); err != nil {
 		return err
 	}
-	if old.Name == "" && status.Volume != nil {
+	if !slices.Equal(foldersOf(&old), foldersOf(&status)) {
 		t.Note("The app keeps %s in a volume of %s.\n", strings.Join(foldersOf(&status), " "), host.Size(status.Volume.Size))
-		noteKeptVolume(ctx, t, &status)
+	}
+	if old.Name == "" && (status.Volume == nil || !status.Volume.Reused) {
+		noteUnusedVolume(ctx, t, status.Name)
 	}
 	warnOfEntrypoint(t, &status)
-	if !c.NoVolume {
-		warnOfVolumes(t, volumes, foldersOf(&status))
-	}
+	printWarnings(t, &status)
 	return await(ctx, t, &status, c.Wait)
 }
 
@@ -281,18 +281,20 @@ func placed(a *apitypes.AppStatus) bool {
 }
 
 type rollbackCmd struct {
-	Name      string        `arg:"" help:"App."`
-	Version   int           `arg:"" optional:"" help:"One of the earlier versions that app show lists; by default the last one that has worked."`
-	StopFirst bool          `help:"End all replicas before the earlier version starts. The app is down meanwhile."`
-	Wait      time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
+	Name       string        `arg:"" help:"App."`
+	Version    int           `arg:"" optional:"" help:"One of the earlier versions that app show lists; by default the last one that has worked."`
+	StopFirst  bool          `help:"End all replicas before the earlier version starts. The app is down meanwhile."`
+	ImageFiles string        `sets:"image_files" placeholder:"copy|keep" help:"As with app update."`
+	Wait       time.Duration `default:"10m" help:"How long to wait until it answers; 0 does not wait."`
 }
 
 func (c *rollbackCmd) Run(ctx context.Context, t console.Terminal) error {
 	var status apitypes.AppStatus
-	body := apitypes.AppRollback{Version: c.Version, StopFirst: c.StopFirst}
+	body := apitypes.AppRollback{Version: c.Version, StopFirst: c.StopFirst, ImageFiles: c.ImageFiles}
 	if err := t.Send(ctx, http.MethodPost, appPath(c.Name)+"/rollback", body, &status); err != nil {
 		return err
 	}
+	printWarnings(t, &status)
 	return await(ctx, t, &status, c.Wait)
 }
 

@@ -25,10 +25,10 @@ import (
 const progressEvery = 3 * time.Second
 
 // upload has the fleet check the request for an app, then sends the image, and adds it to the request.
-func (c *runCmd) upload(ctx context.Context, t console.Terminal, app runTarget, body *apitypes.AppRequest) (apitypes.StoredImage, error) {
+func (c *runCmd) upload(ctx context.Context, t console.Terminal, app runTarget, body *apitypes.AppRequest) error {
 	var needs apitypes.ImageRequirements
 	if err := t.Send(ctx, http.MethodPost, appPath(app.name)+"/check", body, &needs); err != nil {
-		return apitypes.StoredImage{}, err
+		return err
 	}
 	stored, source, err := c.sendImage(ctx, t, app.image, needs)
 	if problem, refused := errors.AsType[*wire.Problem](err); refused && problem.Code == wire.CodeNotFound && needs.Base != "" {
@@ -37,10 +37,10 @@ func (c *runCmd) upload(ctx context.Context, t console.Terminal, app runTarget, 
 		stored, source, err = c.sendImage(ctx, t, app.image, needs)
 	}
 	if err != nil {
-		return stored, err
+		return err
 	}
 	body.Image, body.ImageSource = stored.Digest, source
-	return stored, nil
+	return nil
 }
 
 // sendImage uploads an image without the layers of needs.Base. It also returns the value for AppRequest.ImageSource.

@@ -83,7 +83,7 @@ func TestAnArchiveIsCompressedOnceAndOnlyAfterTheCheck(t *testing.T) {
 				t.Fatal(err)
 			}
 			line := &slowLine{refusal: refusal}
-			_, err := new(runCmd).upload(t.Context(), line, runTarget{"shop", &imageSource{file: "shop.tar"}}, &apitypes.AppRequest{})
+			err := new(runCmd).upload(t.Context(), line, runTarget{"shop", &imageSource{file: "shop.tar"}}, &apitypes.AppRequest{})
 			return line, err
 		}
 		plain := imagetest.Archive(t, strings.Repeat("hello", 1<<20)).Bytes()

@@ -22,7 +22,7 @@ func (c *runCmd) setVolume(body *apitypes.AppRequest) error {
 			folders = append(folders, path.Clean(folder))
 		}
 	}
-	if why := state.FoldersFault(folders); why != "" {
+	if why := state.FoldersFault(folders, nil); why != "" {
 		return errors.New("--volume " + why)
 	}
 	if len(folders) > 0 {
@@ -31,7 +31,7 @@ func (c *runCmd) setVolume(body *apitypes.AppRequest) error {
 		body.Volume = &state.VolumeSpec{Size: int64(c.VolumeSize)}
 	}
 	body.NoVolume, body.DailyCopy, body.StopForCopy = c.NoVolume, c.DailyCopy, c.StopForCopy
-	body.DiscardFiles = c.DiscardFiles
+	body.DiscardFiles, body.ImageFiles, body.Failover = c.DiscardFiles, c.ImageFiles, c.Failover
 	return nil
 }
 
@@ -42,14 +42,23 @@ func foldersOf(a *apitypes.AppStatus) []string {
 	return append([]string{a.Volume.Path}, a.VolumeFolders...)
 }
 
-// warnOfVolumes warns of each folder that the image declares as a VOLUME but that is outside the app's volume.
-func warnOfVolumes(t console.Terminal, declared, kept []string) {
-	for _, folder := range declared {
-		folder = path.Join("/", folder)
-		if !slices.ContainsFunc(kept, func(outer string) bool { return strings.HasPrefix(folder+"/", outer+"/") }) {
-			t.Note("Warning: the image declares VOLUME %q, but what the app writes there is lost with each update. See --volume.\n", folder)
-		}
+func printWarnings(t console.Terminal, a *apitypes.AppStatus) {
+	for _, w := range a.Warnings {
+		t.Note("Warning: %s.\n", w.Text)
 	}
+}
+
+// imageFilesText says what happens to the files that an image changes in the volume.
+func imageFilesText(a *apitypes.AppStatus) string {
+	switch {
+	case a.Volume == nil:
+		return ""
+	case a.Volume.ImageFiles == state.ImageFilesCopy:
+		return "copied into the volume, after a copy of it"
+	case a.Volume.ImageFiles == state.ImageFilesKeep:
+		return "hidden by the volume, with a warning"
+	}
+	return "not chosen yet; see --image-files"
 }
 
 func warnOfSpace(t console.Terminal, a *apitypes.AppStatus) {
@@ -65,11 +74,16 @@ func warnOfSpace(t console.Terminal, a *apitypes.AppStatus) {
 func volumeText(a *apitypes.AppStatus) string {
 	v := a.Volume
 	if v == nil {
-		return ""
+		return "none, so what the app writes is lost with each update"
 	}
 	out := fmt.Sprintf("%s, %s", strings.Join(foldersOf(a), " "), host.Size(v.Size))
 	if v.Used != nil {
 		out += fmt.Sprintf(", %d %% full", v.Percent)
+	}
+	if v.Failover {
+		out += "; if its app host is away, the app starts elsewhere without these files"
+	} else if v.Temporary {
+		out += fmt.Sprintf("; its files bind the app to one app host, unless you run palisade app update %s --failover", a.Name)
 	}
 	if v.Replaced != "" {
 		out += fmt.Sprintf("; the volume that it replaced may have newer data: palisade app volume save %s FILE", v.Replaced)

@@ -31,14 +31,6 @@ type notes struct {
 
 func (n *notes) Note(format string, args ...any) { fmt.Fprintf(n, format, args...) }
 
-func TestAVolumeOfTheImageThatIsNotKeptGetsAWarning(t *testing.T) {
-	var n notes
-	warnOfVolumes(&n, []string{"/data/files", "/database"}, []string{"/logs", "/data"})
-	if !strings.Contains(n.String(), "/database") || strings.Contains(n.String(), "/data/") {
-		t.Errorf("the warning is %q", n.String())
-	}
-}
-
 // canceller records a request, and answers it with its error.
 type canceller struct {
 	notes

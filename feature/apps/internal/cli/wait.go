@@ -46,7 +46,7 @@ func await(ctx context.Context, t console.Terminal, asked *apitypes.AppStatus, l
 		case status.Version > asked.Version || status.Failed != nil && status.Failed.Version > asked.Version && asked.Failed == nil:
 			return fmt.Errorf("version %d was replaced by another change of the app meanwhile; see palisade app show %s", asked.Version, name)
 		case !running.IsZero() && (answersAtName(&status) || time.Since(running) > secureFor):
-			return printRunning(t, &status)
+			return printRunning(t, asked, &status)
 		case status.State == "blocked":
 			return errors.New(status.Reason)
 		case !failing.IsZero() && time.Since(failing) > failingFor:
@@ -103,7 +103,7 @@ func answersAtName(a *apitypes.AppStatus) bool {
 	return len(a.Domains) == 0 || a.Domains[0].State == "ready"
 }
 
-func printRunning(t console.Terminal, status *apitypes.AppStatus) error {
+func printRunning(t console.Terminal, asked, status *apitypes.AppStatus) error {
 	if t.JSON() {
 		return t.PrintJSON(status)
 	}
@@ -117,7 +117,7 @@ func printRunning(t console.Terminal, status *apitypes.AppStatus) error {
 	if status.Volume != nil {
 		t.Note("Only the volume stays through updates: %q. Its copy: %s.\n", foldersOf(status), copyText(status))
 		warnOfSpace(t, status)
-	} else {
+	} else if !slices.ContainsFunc(asked.Warnings, func(w apitypes.AppWarning) bool { return w.Code == apitypes.WarnFilesLost }) {
 		t.Note("What the app writes to its disk is lost with every change of the app, and when an app host leaves.\n")
 	}
 	if status.Worker {

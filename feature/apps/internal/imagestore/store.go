@@ -54,6 +54,7 @@ type Store struct {
 
 	convert    func(context.Context, conversion) (converted, error)
 	converting chan struct{} // a semaphore
+	reading    chan struct{} // a semaphore for Tree
 
 	lock     sync.Mutex
 	fetching map[string]*fetch
@@ -63,6 +64,7 @@ type Store struct {
 func New(dir string, n feature.Node, largest int64) *Store {
 	i := &Store{dir: dir, node: n, largest: largest, free: freeBytes, fetching: map[string]*fetch{}}
 	i.convert, i.converting = i.convertInChild, make(chan struct{}, maxConversions)
+	i.reading = make(chan struct{}, maxTreeReads)
 	return i
 }
 
@@ -205,16 +207,6 @@ func (i *Store) Describe(ctx context.Context, digest string) (hostapi.Image, ima
 	defer file.Close()
 	size, config, err := describe(file)
 	return hostapi.Image{Digest: digest, Size: size, Unpacked: config.Unpacked}, config, err
-}
-
-// Lookup returns what an image has at some paths. Like Open, it may fetch the file first.
-func (i *Store) Lookup(ctx context.Context, digest string, paths []string) (map[string]image.Kind, error) {
-	file, err := i.Open(ctx, digest)
-	if err != nil {
-		return nil, err
-	}
-	defer file.Close()
-	return image.Lookup(ctx, file, paths)
 }
 
 // Clean deletes images that no app uses, and what an interrupted upload has left.

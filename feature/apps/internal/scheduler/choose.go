@@ -98,6 +98,8 @@ func (p *plan) unfit(a *state.App, h *state.Host, good []*state.Placement) strin
 		return "silent"
 	case p.Contacts[h.ID].TooOld(), p.Contacts[h.ID].Level < a.Level(h.Role == state.EntryHost):
 		return tooOld
+	case h.Role == state.AppHost && p.Contacts[h.ID].Level < a.VolumeLevel():
+		return tooOld
 	case h.Role == state.EntryHost && slices.ContainsFunc(p.OnHost[h.ID], func(place *state.Placement) bool { return p.Outdated(a, place) }):
 		return tooOld // one process runs all proxies of an entry host
 	}

@@ -23,6 +23,7 @@ func (p *plan) fitsAgain(a *state.App, place *state.Placement) bool {
 	h := p.Hosts[place.Host]
 	sameArch := a.Arch == "" || h.Arch == a.Arch
 	suits := sameArch && a.Trusts(h) && !p.Contacts[h.ID].TooOld()
+	suits = suits && (p.Contacts[h.ID].Reported.IsZero() || p.Contacts[h.ID].Level >= a.VolumeLevel())
 	return suits && p.lacks(h, p.OfferLeft(h, without(p.OnHost[h.ID], place)), a) == ""
 }
 
@@ -35,7 +36,7 @@ func (p *plan) reuseKept(a *state.App, v, kept *state.Volume) {
 		p.explain(a, "no replica yet, because its kept volume could not be loaded: "+v.Last.Fault)
 	case archived && (p.lostPlace(place) || p.withdrawn(place)):
 		v.Place, v.Made, v.Job = kept.Place, true, &state.VolumeJob{ID: state.NewID("j"), Asked: p.Now, Archive: kept.Saved}
-		v.Copies = kept.Copies
+		v.Copies, v.CopiedFor = kept.Copies, kept.CopiedFor
 	case archived && !p.Heard(place.Host):
 		p.explain(a, "no replica yet, because the app host with its kept volume is silent")
 	case !p.fitsAgain(a, place) && p.lostPlace(place) && !kept.Copies.Newest.At.IsZero():
@@ -46,11 +47,12 @@ func (p *plan) reuseKept(a *state.App, v, kept *state.Volume) {
 	default:
 		p.OnHost[place.Host] = without(p.OnHost[place.Host], place)
 		reused := &state.Placement{ID: place.ID, Key: place.Key, Command: a.Command, Volume: place.Volume, Folders: a.Folders}
+		reused.Merge = mergeFor(a, kept)
 		if err := p.put(a, p.Hosts[place.Host], reused); err != nil {
 			p.explain(a, err.Error())
 			return
 		}
-		v.Place, v.Made, v.Copies = place.ID, kept.Made, kept.Copies
+		v.Place, v.Made, v.Copies, v.CopiedFor = place.ID, kept.Made, kept.Copies, kept.CopiedFor
 		p.ops[a.ID] = append(p.ops[a.ID], state.Volumes.Delete(state.KeptID(place.ID), kept.Stored.Revision))
 	}
 }

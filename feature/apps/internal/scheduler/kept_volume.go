@@ -75,6 +75,7 @@ func (p *plan) keepAsReplaced(a *state.App, before *state.Volume, old *state.Pla
 	}
 	kept.Kept.Replaced = true
 	kept.Copies, kept.Kept.Secrets = state.VolumeCopies{}, state.KeptSecrets{} // they stay with the app
+	kept.Kept.Policy, kept.Kept.Image = state.VolumePolicy{}, hostapi.Image{}
 	p.ops[a.ID] = append(p.ops[a.ID], kept.Put(state.KeptID(old.ID)))
 	p.OfApp[a.ID] = without(p.OfApp[a.ID], old)
 }

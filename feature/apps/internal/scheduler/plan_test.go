@@ -36,6 +36,7 @@ type world struct {
 	lent     map[string]*lentMachine        // hosts that report for themselves
 	last     *plan
 
+	empty        bool // all volumes
 	processLevel *int // of all placements; nil: that of their hosts
 	version      int  // that all reports are about, as those of a place with a volume are
 }
@@ -101,7 +102,7 @@ func (w *world) pass(d time.Duration) {
 				}
 				report := hostapi.Place{ID: p.ID, State: state, Volume: w.volumes[id]}
 				report.Level = *cmp.Or(w.processLevel, &last.Level)
-				report.Sick, report.Version = w.sick[id], w.version
+				report.Sick, report.Version, report.VolumeUse.Empty = w.sick[id], w.version, w.empty
 				if !w.busy && slices.ContainsFunc(assign.ForHost(c, id).Backs, func(b hostapi.Back) bool { return b.ID == p.ID && b.Ending }) {
 					report.State, report.Suspended = hostapi.Paused, true
 				}

@@ -31,6 +31,7 @@ func (p *plan) promoteOrRollBack(a *state.App) {
 	for _, place := range p.OfApp[a.ID] {
 		switch {
 		case place.Front || place.Version != a.Version:
+		case place.Volume > 0 && a.MergesImageFiles() && place.Merge == nil: // it still has the old files
 		case p.proven(a, place):
 			p.ops[a.ID] = append(p.ops[a.ID], state.Releases.Put(a.ID, a.Release(p.Now), nil))
 			if r != nil {

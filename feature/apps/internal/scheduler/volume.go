@@ -55,6 +55,7 @@ func (p *plan) reconcileVolume(a *state.App) {
 		}
 	case v.Place == "":
 		p.placeVolume(a, &v)
+	case p.failOver(a, &v):
 	case v.Loads() && v.Old == "" && (lost || p.refusesLoad(&v, place)):
 		if !p.placeVolume(a, &v) {
 			v.End(p.Now, noHostForData)
@@ -71,8 +72,8 @@ func (p *plan) reconcileVolume(a *state.App) {
 		p.noteCrashes(a, []*state.Placement{place})
 		outdated := p.drainOutdated(a, place)
 		p.beginMove(a, &v, place)
-		if !outdated && v.Job == nil { // after a move, the next host runs the new version
-			p.updateInPlace(a, place)
+		if !outdated && v.Job == nil && p.copyBeforeMerge(a, &v, place) { // after a move, the next host runs the new version
+			p.updateInPlace(a, place, mergeFor(a, &v))
 		}
 	}
 	if job := cmp.Or(v.Job, before.Job); job != nil && job.Move {
@@ -133,6 +134,7 @@ func (p *plan) placeVolume(a *state.App, v *state.Volume) (found bool) {
 		return false
 	}
 	place := &state.Placement{ID: state.NewID(a.PlacePrefix()), Command: a.Command, Volume: a.Volume.Size, Folders: a.Folders}
+	place.Merge = mergeFor(a, v)
 	if err := p.put(a, h, place); err != nil {
 		p.explain(a, err.Error())
 		return false
@@ -184,12 +186,13 @@ func (p *plan) beginMove(a *state.App, v *state.Volume, place *state.Placement) 
 	}
 }
 
-// drainOutdated keeps visitors from a replica whose process does not know volumes: what they wrote there would be lost. It
+// drainOutdated keeps visitors from a replica whose process does not know such a volume: what they wrote there would be lost. It
 // reports whether the place must not be changed otherwise now.
 func (p *plan) drainOutdated(a *state.App, place *state.Placement) bool {
-	outdated := p.Outdated(a, place)
+	mountLevel := hostapi.VolumeLevel(append([]string{a.Volume.Path}, place.Folders...), false)
+	outdated := p.Outdated(a, place) || p.Runs(place) && p.LastReport(place).Level < mountLevel
 	if outdated {
-		p.explain(a, "no replica, because the app host with its volume runs a version of Palisade that does not know volumes")
+		p.explain(a, "no replica, because the app host with its volume runs a version of Palisade that does not know volumes like it")
 	}
 	draining := !place.Drain.IsZero()
 	if !p.Runs(place) || draining == outdated {
@@ -205,9 +208,9 @@ func (p *plan) drainOutdated(a *state.App, place *state.Placement) bool {
 }
 
 // updateInPlace gives the place of a volume the present version. Its host ends the old container before it starts the new one.
-func (p *plan) updateInPlace(a *state.App, place *state.Placement) {
+func (p *plan) updateInPlace(a *state.App, place *state.Placement, merge *hostapi.Merge) {
 	h := p.Hosts[place.Host]
-	sameVolume := place.Volume >= a.Volume.Size && slices.Equal(place.Folders, a.Folders)
+	sameVolume := place.Volume >= a.Volume.Size && slices.Equal(place.Folders, a.Folders) && (place.Merge == nil) == (merge == nil)
 	if place.Version == a.Version && sameVolume || !a.Trusts(h) { // then only the next host gets the new variables
 		return
 	}
@@ -215,7 +218,7 @@ func (p *plan) updateInPlace(a *state.App, place *state.Placement) {
 		return
 	}
 	why := p.lacks(h, p.OfferLeft(h, without(p.OnHost[h.ID], place)), a)
-	if p.Contacts[h.ID].TooOld() {
+	if p.Contacts[h.ID].TooOld() || p.Contacts[h.ID].Level < a.VolumeLevel() {
 		why = tooOld
 	}
 	if a.Arch != "" && h.Arch != a.Arch {
@@ -223,7 +226,7 @@ func (p *plan) updateInPlace(a *state.App, place *state.Placement) {
 	}
 	if r := p.Releases[a.ID]; why != "" && (r == nil || r.Version != a.Version) {
 		p.noRoom[a.ID] = "its volume is on an app host " + why
-		p.explain(a, "an old version: "+p.noRoom[a.ID])
+		p.explain(a, OldVersion+p.noRoom[a.ID])
 		return
 	}
 	changed := *place
@@ -233,7 +236,7 @@ func (p *plan) updateInPlace(a *state.App, place *state.Placement) {
 		p.explain(a, "a volume with its old size and folders, because it is on an app host "+why)
 		return
 	}
-	changed.Made, changed.Command = p.Now, a.Command
+	changed.Made, changed.Command, changed.Merge = p.Now, a.Command, merge
 	if err := p.setVersion(a, h, &changed); err != nil {
 		p.explain(a, err.Error())
 		return

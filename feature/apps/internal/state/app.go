@@ -71,6 +71,9 @@ type App struct {
 	DailyCopy   bool     `json:"daily_copy,omitempty"`
 	NoDailyCopy bool     `json:"no_daily_copy,omitempty"`
 	CopyMode    CopyMode `json:"copy_mode,omitempty"`
+	// Hidden is set if the volume hides files that the image has changed.
+	Hidden *HiddenFiles `json:"hidden,omitempty"`
+	Policy VolumePolicy `json:"volume_policy,omitzero"`
 	// StopFirst is true if all copies of other versions must have ended before this version starts.
 	StopFirst bool `json:"stop_first,omitempty"`
 	// Tenure is a random id that changes when the app is created or transferred. It distinguishes the app from earlier ones with the same

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/fsm"
 )
 
@@ -24,6 +25,9 @@ type KeptVolume struct {
 	StopTimeout int  `json:"stop_timeout,omitempty"` // of the app, which may still be ending
 	// Secrets are those of a stopped app. They stay as long as its data, whose password or key they may have.
 	Secrets KeptSecrets `json:"secrets,omitzero"`
+	// Policy and Image are those of a stopped app, so that the image of the next one can be compared with the volume.
+	Policy VolumePolicy  `json:"volume_policy,omitzero"`
+	Image  hostapi.Image `json:"image,omitzero"`
 }
 
 // KeptSecrets has the variables and files of a stopped app, as in App.
@@ -44,6 +48,9 @@ func (v *Volume) Keep(a *App, now time.Time) *Volume {
 	kept := &Volume{Tenure: v.Tenure, Place: cmp.Or(v.Old, v.Place), Made: v.Made,
 		Copies: VolumeCopies{Newest: v.Copies.Newest, Previous: v.Copies.Previous},
 		Kept:   KeptVolume{App: a.ID, Account: a.Account, Spec: a.Volume, Folders: a.Folders, Since: now, StopTimeout: a.StopTimeout}}
+	if kept.Kept.Policy = a.Policy; a.Policy.Recorded {
+		kept.Kept.Image, kept.CopiedFor = a.Image, v.CopiedFor
+	}
 	if v.Job != nil && v.Job.Move && v.Job.Archive.Digest != "" { // the app has not run since, and its host may be off by now
 		kept.Saved, kept.Last.At = v.Job.Archive, now
 	}

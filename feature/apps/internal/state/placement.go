@@ -43,6 +43,8 @@ type Placement struct {
 	Volume  int64    `json:"volume,omitempty"`  // bytes
 	Folders []string `json:"folders,omitempty"` // see App
 	Files   []File   `json:"files,omitempty"`
+	// Merge is set once the host may copy the image's changed files into the volume.
+	Merge *hostapi.Merge `json:"merge,omitempty"`
 }
 
 // PlacePrefix returns how the ids of an app's places begin.

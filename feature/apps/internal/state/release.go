@@ -40,6 +40,7 @@ type Release struct {
 	Command   []string       `json:"command,omitempty"`
 	Args      []string       `json:"args,omitempty"`
 	Files     []File         `json:"files,omitempty"`
+	Hidden    *HiddenFiles   `json:"hidden,omitempty"`
 
 	ImageSource string `json:"image_source,omitempty"`
 }
@@ -48,13 +49,13 @@ type Release struct {
 func (a *App) Release(at time.Time) Release {
 	return Release{
 		Version: a.Version, Image: a.Image, Arch: a.Arch, Port: a.Port, Limits: a.Limits, Sealed: a.Sealed, Variables: a.Variables,
-		Health: a.Health, At: at, Command: a.Command, Args: a.Args, ImageSource: a.ImageSource, Files: a.Files,
+		Health: a.Health, At: at, Command: a.Command, Args: a.Args, ImageSource: a.ImageSource, Files: a.Files, Hidden: a.Hidden,
 	}
 }
 
 // ReturnTo changes an app back to the version in a release.
 func (a *App) ReturnTo(r *Release) {
-	a.ImageSource, a.Files = r.ImageSource, r.Files
+	a.ImageSource, a.Files, a.Hidden = r.ImageSource, r.Files, r.Hidden
 	a.Version, a.Image, a.Arch, a.Port, a.Limits, a.Sealed, a.Variables = r.Version, r.Image, r.Arch, r.Port, r.Limits, r.Sealed, r.Variables
 	a.Health, a.Command, a.Args, a.StopFirst, a.Before = r.Health, r.Command, r.Args, false, nil
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/palisade/palisade/apphost/filetree"
 	"github.com/palisade/palisade/apphost/hostapi"
 	"github.com/palisade/palisade/fsm"
 )
@@ -20,7 +21,8 @@ type VolumeSpec struct {
 	Size int64  `json:"size,omitempty" doc:"Bytes; 1 GiB by default"`
 }
 
-const maxFolders = 16
+// MaxFolders is how many folders a volume can have.
+const MaxFolders = 16
 
 // MaxVolumeBytes is the size of the largest volume. In practice, the account's quota and the hosts' offers set the limit.
 const MaxVolumeBytes = 1 << 40
@@ -34,10 +36,11 @@ func validFolder(folder string) bool {
 		!slices.Contains([]string{"", "proc", "sys", "dev"}, top)
 }
 
-// FoldersFault says why a volume can't have these folders, "" if it can.
-func FoldersFault(folders []string) string {
-	if len(folders) > maxFolders {
-		return fmt.Sprintf("can have at most %d folders", maxFolders)
+// FoldersFault says why a volume can't have these folders, "" if it can. Only one of the existing folders may lie inside another: a new
+// one would hide data of the folder around it.
+func FoldersFault(folders, existing []string) string {
+	if len(folders) > MaxFolders {
+		return fmt.Sprintf("can have at most %d folders", MaxFolders)
 	}
 	for i, folder := range folders {
 		const maxFileName = 255 // on a host, the escaped path is the name of each folder but the first
@@ -45,7 +48,7 @@ func FoldersFault(folders []string) string {
 			return fmt.Sprintf(`has %.80q, which is not a folder that an app can have, such as "/data"`, folder)
 		}
 		for j, outer := range folders {
-			if i != j && strings.HasPrefix(folder+"/", outer+"/") {
+			if i != j && filetree.Within(folder, outer) && (folder == outer || !slices.Contains(existing, folder)) {
 				return fmt.Sprintf("has %q, which is a part of %q; give only one of them", folder, outer)
 			}
 		}
@@ -53,27 +56,13 @@ func FoldersFault(folders []string) string {
 	return ""
 }
 
-// DeclaredFolders returns which paths of an image's VOLUME instructions a volume with the named folders needs in addition. It skips paths
-// that no volume can have, and those that overlap a named folder: whoever names a part of a declared folder has chosen that part.
-func DeclaredFolders(declared, named []string) (added []string) {
-	var cleaned []string
-	for _, folder := range declared {
-		cleaned = append(cleaned, path.Join("/", folder))
+// AllFolders returns the paths of the app's volume, none if it has no volume.
+func (a *App) AllFolders() []string {
+	if a.Volume.Path == "" {
+		return nil
 	}
-	slices.Sort(cleaned) // a folder comes before those inside it
-	for _, folder := range cleaned {
-		overlaps := func(other string) bool {
-			return strings.HasPrefix(folder+"/", other+"/") || strings.HasPrefix(other+"/", folder+"/")
-		}
-		if validFolder(folder) && !slices.ContainsFunc(named, overlaps) && !slices.ContainsFunc(added, overlaps) {
-			added = append(added, folder)
-		}
-	}
-	return added
+	return append([]string{a.Volume.Path}, a.Folders...)
 }
-
-// AllFolders returns the paths of the app's volume.
-func (a *App) AllFolders() []string { return append([]string{a.Volume.Path}, a.Folders...) }
 
 // SetFolders gives the app's volume these paths, and reports whether they include all that its data has so far. The first of those
 // stays the first, because hosts and archives know it by its position.
@@ -86,13 +75,13 @@ func (a *App) SetFolders(paths, existing []string) bool {
 	return true
 }
 
-// VolumeFault says why an app can't have its volume, "" if it can.
-func (a *App) VolumeFault(largest int64) string {
+// VolumeFault says why an app can't have its volume, "" if it can. existing is as in FoldersFault.
+func (a *App) VolumeFault(largest int64, existing []string) string {
 	switch v := a.Volume; {
 	case v == VolumeSpec{}:
 		return ""
-	case FoldersFault(a.AllFolders()) != "":
-		return FoldersFault(a.AllFolders())
+	case FoldersFault(a.AllFolders(), existing) != "":
+		return FoldersFault(a.AllFolders(), existing)
 	case v.Size < 16<<20 || v.Size > largest:
 		return fmt.Sprintf("must have from 16 to %d MiB", largest>>20)
 	case a.Backs != 1:
@@ -118,6 +107,8 @@ type Volume struct {
 	MoveFailed bool          `json:"move_failed,omitempty"` // the job Last was a move, and has failed
 	Kept       KeptVolume    `json:"kept,omitzero"`
 	Copies     VolumeCopies  `json:"copies,omitzero"`
+	// CopiedFor is the last VolumePolicy.CopyRequest that is settled.
+	CopiedFor string `json:"copied_for,omitempty"`
 }
 
 // Equal reports whether two records have the same content.

@@ -1,0 +1,195 @@
+package apps
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/palisade/palisade/apphost/image"
+	"github.com/palisade/palisade/feature/apps/internal/apitypes"
+	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
+	"github.com/palisade/palisade/httpapi/wire"
+)
+
+// readImagesFor is how long one request may read whole images. Clients wait 30 seconds for the answer.
+const readImagesFor = 20 * time.Second
+
+// volumeChange has what the steps of one request find out about an app's volume and its images.
+type volumeChange struct {
+	*service
+	view    *fsm.View
+	catalog *state.Catalog
+	// before is the app that has used the data so far: the stored one, or the stopped one whose volume a new app takes over.
+	before state.App
+
+	automatic []string // the folders that the request adds because the image declares them
+	unsaved   []string // the folders that the present image declares, and whose data the request deletes
+	warnings  []apitypes.AppWarning
+
+	trees    map[string]*image.Tree // by digest; nil for an image that can't be read
+	deadline time.Time
+}
+
+// newVolumeChange begins the change of an app, which is nil if it is new.
+func (s *service) newVolumeChange(view *fsm.View, name string, a *state.App) *volumeChange {
+	c := &volumeChange{service: s, view: view, catalog: state.ReadApps(view, name), trees: map[string]*image.Tree{}}
+	c.deadline = time.Now().Add(readImagesFor)
+	if a != nil {
+		c.before = *a
+	}
+	return c
+}
+
+// tree returns the files of an image, or nil if they can't be read in time.
+func (c *volumeChange) tree(ctx context.Context, digest string) *image.Tree {
+	if tree, known := c.trees[digest]; known || digest == "" {
+		return tree
+	}
+	ctx, cancel := context.WithDeadline(ctx, c.deadline)
+	defer cancel()
+	tree, err := c.images.Tree(ctx, digest)
+	if err != nil {
+		c.node.Log.Info("the files of an image could not be read", "image", digest, "error", err)
+	}
+	c.trees[digest] = tree
+	return tree
+}
+
+// resolver returns a function that follows the links of an image in a path, as far as that is possible.
+func (c *volumeChange) resolver(ctx context.Context, digest string) func(string) string {
+	return func(path string) string {
+		if tree := c.tree(ctx, digest); tree != nil {
+			if resolved, err := tree.Resolve(path); err == nil {
+				return resolved
+			}
+		}
+		return path
+	}
+}
+
+// declared returns the folders for data that an image declares; none if it can't be read.
+func (c *volumeChange) declared(ctx context.Context, digest string) []string {
+	_, config, _ := c.images.Describe(ctx, digest)
+	return state.DataFolders(config.Volumes, c.resolver(ctx, digest))
+}
+
+// oldestImage returns the first image of the app that the fleet still knows.
+func (c *volumeChange) oldestImage() string {
+	if earlier := c.catalog.Earlier(&c.before); c.before.Stored != nil && len(earlier) > 0 {
+		return earlier[len(earlier)-1].Image.Digest
+	}
+	return c.before.Image.Digest
+}
+
+// wasAutomatic returns the automatic folders that the volume had before the request.
+func (c *volumeChange) wasAutomatic(ctx context.Context) []string {
+	if c.before.Policy.Recorded || c.before.Volume.Path == "" {
+		return c.before.Policy.Automatic
+	}
+	return c.inferAutomatic(ctx)
+}
+
+// upgradePending refuses what needs state.FormatVolumePolicy, until the fleet may store that.
+func (c *volumeChange) upgradePending() error {
+	if refused := c.view.ReadableFormat(fsm.PutObject{}, state.FormatVolumePolicy); refused != nil {
+		return problem(refused)
+	}
+	return nil
+}
+
+// takeOver continues the change of a new app that reuses a kept volume as that of the stopped app.
+func (c *volumeChange) takeOver(a *state.App) {
+	kept := c.catalog.Kept[a.Reuses]
+	c.before = state.App{Volume: kept.Kept.Spec, Folders: kept.Kept.Folders, Policy: kept.Kept.Policy, Image: kept.Kept.Image}
+	if place := c.catalog.Places[kept.Place]; place != nil && c.before.Image.Digest == "" {
+		c.before.Image = place.Image
+	}
+	a.Policy = kept.Kept.Policy
+	c.warn(apitypes.WarnVolumeReused, nil, "the app begins with the kept volume of the stopped app %s, and with its variables and files", a.ID)
+	if a.Volume.Size > kept.Kept.Spec.Size {
+		c.warn(apitypes.WarnVolumeGrows, nil, "that volume grows from %d to %d MiB, and can't shrink again",
+			kept.Kept.Spec.Size>>20, a.Volume.Size>>20)
+	}
+}
+
+// store completes the change of an app that has its image and its folders, and writes it.
+func (c *volumeChange) store(
+	ctx context.Context, f api.Fleet, in api.WriteInput, a *state.App, b *apitypes.AppRequest,
+) (*putAppOutput, error) {
+	if err := cmp.Or(checkFields(a), c.changePolicy(ctx, a, b)); err != nil {
+		return nil, err
+	}
+	if err := c.checkImageFiles(ctx, a); err != nil {
+		return nil, err
+	}
+	out, err := c.storeApp(ctx, f, in, a)
+	if err == nil {
+		out.Body.Warnings = append(c.warnings, out.Body.Warnings...)
+	}
+	return out, err
+}
+
+// changePolicy applies a request to App.Policy.
+func (c *volumeChange) changePolicy(ctx context.Context, a *state.App, b *apitypes.AppRequest) error {
+	p, failover := &a.Policy, b.Failover != nil && *b.Failover
+	switch pending := c.upgradePending(); {
+	case failover && !a.OnlyTemporary():
+		return api.RefuseField("body.failover", true, "is only for a volume that has nothing but temporary folders, such as /tmp")
+	case pending != nil && (failover || b.ImageFiles != "" || a.VolumeLevel() > 0):
+		return pending
+	case pending != nil:
+		return nil
+	}
+	p.Failover = (failover || b.Failover == nil && p.Failover) && a.OnlyTemporary()
+	p.NoVolume = p.NoVolume || b.NoVolume
+	if b.ImageFiles != "" {
+		p.ImageFiles = b.ImageFiles
+	}
+	if a.Volume.Path != "" && (p.Recorded || c.comparesFiles(a)) {
+		p.Recorded, p.Automatic = true, c.allAutomatic(ctx)
+	}
+	return c.checkHostLevel(ctx, a)
+}
+
+// allAutomatic returns the automatic folders that the volume has after the request.
+func (c *volumeChange) allAutomatic(ctx context.Context) []string {
+	added := slices.DeleteFunc(slices.Clone(c.automatic), func(folder string) bool { return covers(c.before.AllFolders(), folder) })
+	return slices.Sorted(slices.Values(slices.Concat(c.wasAutomatic(ctx), added)))
+}
+
+// checkHostLevel refuses a change that the host of the volume could not carry out.
+func (c *volumeChange) checkHostLevel(ctx context.Context, a *state.App) error {
+	place := c.catalog.Places[c.catalog.VolumeOf(a).Place]
+	if place == nil || a.VolumeLevel() <= c.before.VolumeLevel() {
+		return nil
+	}
+	if host := c.contacts.Snapshot(ctx, c.catalog).Contacts[place.Host]; host.Reported.IsZero() || host.Level >= a.VolumeLevel() {
+		return nil
+	}
+	what := "to keep a folder that contains another one. Ask the hoster, or give --no-volume to do without that folder"
+	if a.MergesImageFiles() {
+		what = "to copy an image's files into a volume. Ask the hoster, or choose --image-files keep"
+	}
+	return api.Refuse(wire.CodeConflict, "the app host of %s runs an earlier version of Palisade, and must be upgraded %s", a.ID, what)
+}
+
+func (c *volumeChange) warn(code string, paths []string, format string, args ...any) {
+	c.warnings = append(c.warnings, apitypes.AppWarning{
+		Code: code, Text: fmt.Sprintf(format, args...), Paths: firstPaths(paths), Count: len(paths),
+	})
+}
+
+// firstPaths returns as much of the paths as is shown and stored.
+func firstPaths(paths []string) (first []string) {
+	for _, path := range paths[:min(len(paths), 3)] {
+		first = append(first, strings.ToValidUTF8(path[:min(len(path), 100)], "?"))
+	}
+	return first
+}
+
+func pathList(paths []string) string { return apitypes.PathList(firstPaths(paths), len(paths)) }
