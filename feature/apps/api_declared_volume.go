@@ -36,11 +36,13 @@ func (c *volumeChange) addDeclaredFolders(ctx context.Context, b *apitypes.AppRe
 	case b.Image == "", b.Image == c.before.Image.Digest:
 		return nil
 	}
-	switch _, _, err := c.images.Describe(ctx, b.Image); {
+	switch _, config, err := c.images.Describe(ctx, b.Image); {
 	case errors.Is(err, imagestore.ErrNoImage), errors.Is(err, fs.ErrNotExist):
 		return errNotStored(b.Image)
 	case err != nil:
 		return err
+	case len(folders) == 0 && len(config.Volumes) > 0 && len(c.declared(ctx, b.Image)) == 0: // these settings are for temporary folders
+		b.Volume, b.DailyCopy, b.StopForCopy = nil, nil, nil
 	}
 	if c.chooseAutomatic(ctx, b.Image, folders); len(c.automatic) == 0 {
 		return nil

@@ -176,7 +176,8 @@ func TestTemporaryFoldersGetNoVolume(t *testing.T) {
 	h := newVolumeHost(t, newBed(t))
 	links := []string{"var/run", "-> /run", "sockets", "-> var/run/app", "data", "-> /srv/data", "srv/data/code", "1"}
 	const temporary = "/tmp /tmp/a /run /var/run/app /var/tmp/a /var/cache /sockets"
-	a := call[apitypes.AppStatus](h.b, "PUT", "/v1/apps/java", apitypes.AppRequest{Image: h.upload(temporary, links...), Backs: 2}, 200)
+	java := apitypes.AppRequest{Image: h.upload(temporary, links...), Backs: 2, Volume: &state.VolumeSpec{Size: 32 << 20}}
+	a := call[apitypes.AppStatus](h.b, "PUT", "/v1/apps/java", java, 200)
 	if a.Volume != nil || !hasWarning(&a, apitypes.WarnFilesLost) {
 		t.Errorf("the app has the volume %+v and the warnings %v", a.Volume, a.Warnings)
 	}
