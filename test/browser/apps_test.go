@@ -64,6 +64,7 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.chooseConfigFile("/etc/first.conf")
 	b.click("Run")
 	b.until("the new app runs", `location.pathname === '/apps/shop-1' && `+ways+" === 2 && "+says("main", "/etc/first.conf"))
+	b.until("it warns that the app has no volume", says("[data-warning]", "is lost with each update"))
 	b.click("New version")
 	b.run("choose a file", chromedp.SetUploadFiles("#a-file", []string{site}, chromedp.ByQuery))
 	b.click("More settings")
@@ -195,6 +196,10 @@ func (b *tab) lookAfterVolume() {
 		b.click(step[0])
 		b.until("the panel says "+step[1], says(panel, step[1])+` && !document.querySelector('dialog[open]')`)
 	}
+	b.click("Image’s changed files")
+	b.run("choose to keep the files", chromedp.Click("dialog input[value=keep]", chromedp.ByQuery))
+	b.click("Save")
+	b.until("the panel has the choice", says(panel, "Leave the volume’s old files")+" && "+dialogClosed)
 }
 
 // fitsPhone checks that the page is not wider than a phone's screen.
@@ -223,6 +228,11 @@ func (b *tab) downloadAndDeleteKeptVolume() {
 	const link = `document.querySelector('[data-kept] a[download]')`
 	b.until("the volume is listed, and nothing links to its app",
 		says("#kept", "its app was deleted")+` && !document.querySelector('main a[href="/apps/shop-1"]')`)
+	b.click("Run an app")
+	b.write("#a-name", "shop-1")
+	b.until("a new app with its name would take it over", says("[data-takes-over]", "/data, 32 MiB"))
+	b.click("Cancel")
+	b.until("the dialog has closed", dialogClosed)
 	b.click("Prepare a download")
 	b.until("it can be downloaded", link)
 	var status int

@@ -238,9 +238,12 @@ export interface components {
             environment?: {
                 [key: string]: string;
             };
+            failover?: boolean;
             fronts?: number;
             health?: string;
             image?: string;
+            /** @enum {string} */
+            image_files?: "copy" | "keep";
             image_source?: string;
             link?: components["schemas"]["LinkRequest"][] | null;
             listen?: number;
@@ -268,6 +271,8 @@ export interface components {
             worker?: boolean;
         };
         AppRollback: {
+            /** @enum {string} */
+            image_files?: "copy" | "keep";
             stop_first?: boolean;
             version?: number;
         };
@@ -305,6 +310,7 @@ export interface components {
             version: number;
             volume?: components["schemas"]["AppVolume"];
             volume_folders?: string[] | null;
+            warnings?: components["schemas"]["AppWarning"][] | null;
             worker?: boolean;
         };
         AppTask: {
@@ -338,10 +344,14 @@ export interface components {
         };
         AppVolume: {
             actual_size?: number;
+            automatic?: string[] | null;
             copied?: string;
             copy_job?: string;
             copy_overdue?: boolean;
             daily_copy?: boolean;
+            failover?: boolean;
+            /** @enum {string} */
+            image_files?: "copy" | "keep";
             job?: string;
             last?: components["schemas"]["VolumeResult"];
             last_copy_job?: components["schemas"]["VolumeResult"];
@@ -355,7 +365,15 @@ export interface components {
             restoring?: boolean;
             reused?: boolean;
             size: number;
+            temporary?: boolean;
             used?: number;
+        };
+        AppWarning: {
+            /** @enum {string} */
+            code: "files_lost" | "folder_not_kept" | "files_hidden" | "files_remain" | "volume_reused" | "volume_grows";
+            count?: number;
+            paths?: string[] | null;
+            text: string;
         };
         AssignedAddress: {
             address: string;
@@ -2027,6 +2045,9 @@ export interface components {
             swap_free: number;
             swap_total: number;
             total: number;
+        };
+        Merge: {
+            seed?: components["schemas"]["Image"];
         };
         Messages: {
             items: components["schemas"]["ListedMessage"][];
@@ -3839,6 +3860,7 @@ export interface components {
             freeze?: boolean;
             hold?: boolean;
             load?: string;
+            merge?: components["schemas"]["Merge"];
             path: string;
             save?: string;
             size: number;
@@ -3866,6 +3888,7 @@ export interface components {
             no_freeze?: boolean;
         };
         VolumeUse: {
+            empty?: boolean;
             percent: number;
             size: number;
             used: number;
@@ -3977,7 +4000,11 @@ export const appDomainStateValues: ReadonlyArray<FlattenedDeepRequired<component
 export const appLinkStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppLink"]["state"]> = ["waiting", "ready", "blocked"];
 export const appPlaceRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppPlace"]["role"]> = ["back", "front"];
 export const appPlaceStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppPlace"]["state"]> = ["waiting", "starting", "fetching", "running", "failed", "paused", "blocked", "silent", "ending"];
+export const appRequestImage_filesValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppRequest"]["image_files"]> = ["copy", "keep"];
+export const appRollbackImage_filesValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppRollback"]["image_files"]> = ["copy", "keep"];
 export const appStatusStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppStatus"]["state"]> = ["starting", "running", "failed", "down", "blocked"];
+export const appVolumeImage_filesValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppVolume"]["image_files"]> = ["copy", "keep"];
+export const appWarningCodeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppWarning"]["code"]> = ["files_lost", "folder_not_kept", "files_hidden", "files_remain", "volume_reused", "volume_grows"];
 export const assignmentKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Assignment"]["kind"]> = ["guessing", "mail", "scan", "flood", "phishing", "malware", "copyright", "child_abuse", "other"];
 export const auditRecordChangeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AuditRecord"]["change"]> = ["created", "password", "role", "must_change_password", "codes_set", "codes_reset"];
 export const authorityStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Authority"]["state"]> = ["current", "trusted"];
@@ -4155,6 +4182,7 @@ export type AppTransfer = components["schemas"]["AppTransfer"];
 export type AppUsage = components["schemas"]["AppUsage"];
 export type AppVersion = components["schemas"]["AppVersion"];
 export type AppVolume = components["schemas"]["AppVolume"];
+export type AppWarning = components["schemas"]["AppWarning"];
 export type AssignedAddress = components["schemas"]["AssignedAddress"];
 export type Assignment = components["schemas"]["Assignment"];
 export type Assignments = components["schemas"]["Assignments"];
@@ -4348,6 +4376,7 @@ export type LoginRequest = components["schemas"]["LoginRequest"];
 export type MailAudience = components["schemas"]["MailAudience"];
 export type MailPreview = components["schemas"]["MailPreview"];
 export type Memory = components["schemas"]["Memory"];
+export type Merge = components["schemas"]["Merge"];
 export type Messages = components["schemas"]["Messages"];
 export type Migration = components["schemas"]["Migration"];
 export type Moment = components["schemas"]["Moment"];

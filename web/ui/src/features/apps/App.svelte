@@ -30,6 +30,8 @@
   import Variables from './Variables.svelte';
   import Versions from './Versions.svelte';
   import Volume from './Volume.svelte';
+  import { volumeTexts } from './volumeTexts';
+  import Warnings from './Warnings.svelte';
   import Ways from './Ways.svelte';
   let { id: name }: { id: string } = $props();
   const texts = $derived(own(en));
@@ -63,6 +65,7 @@
       {/if}
     </div>
     {#if a.reason && !deleted}<p class="notice {look(a.state) === 'bad' ? 'bad' : 'warn'}"><Icon name="warn" /><Said text={a.reason} max={600} /></p>{/if}
+    {#if !deleted}<Warnings app={a} />{/if}
     <div class="cols">
       <section class="panel">
         <header><h2>{texts.way}</h2></header>
@@ -87,6 +90,7 @@
           <dt>{texts.port}</dt>{#if a.worker}<dd>{texts.worker}</dd>{:else}<dd class="num">{a.port}</dd>{/if}
           {#if a.command?.length}<dt>{texts.command}</dt><dd class="mono"><Name text={joinWords(a.command)} max={200} /></dd>{/if}
           {#if a.backs > 1 && !a.worker}<dt>{texts.visitors}</dt><dd>{a.sticky ? texts.sticky : texts.inTurn}</dd>{/if}
+          {#if !a.volume}<dt>{texts.volume}</dt><dd>{volumeTexts().noVolume}</dd>{/if}
           {#if a.own_hosts}<dt>{texts.hosts}</dt><dd>{texts.ownHosts}</dd>{/if}
           <dt>{texts.health}</dt><dd>{#if a.health.startsWith('/')}<span class="mono"><Name text={a.health} max={60} /></span>{:else}{texts.healths[a.health]}{/if}</dd>
           {#if a.usage}<dt>{texts.month}</dt><dd data-usage>{texts.used(hours(a.usage.core_hours), hours(a.usage.memory_gib_hours), bytes(a.usage.sent))}</dd>{/if}
@@ -117,7 +121,7 @@
     {#if a.tasks?.length && !deleted}<Tasks app={a} />{/if}
     {#if fleet.sees('operator') && !deleted}<Lines app={a} />{/if}
     {#if a.earlier_versions?.length && !deleted}<Versions app={a} />{/if}
-    {#if act === 'update'}<Run name={a.name} volume={!!a.volume} worker={!!a.worker} onclose={() => (act = '')} />
+    {#if act === 'update'}<Run name={a.name} volume={a.volume} worker={!!a.worker} onclose={() => (act = '')} />
     {:else if act === 'edit'}<Edit app={a} onclose={() => (act = '')} />
     {:else if act === 'variables'}<Variables app={a} onclose={() => (act = '')} />
     {:else if act === 'files'}<Files app={a} onclose={() => (act = '')} />

@@ -57,4 +57,4 @@
   {#if hosts.error}<Problem error={hosts.error} again={() => hosts.soon()} />{/if}
   {#if hosts.value}<Hosts hosts={hosts.value.items} apps={items.map((a) => a.name)} kept={kept.value?.items.map((v) => v.app) ?? []} />{/if}
 </div>
-{#if adding}<Run taken={apps.value?.items.map((a) => a.name) ?? []} onclose={() => (adding = false)} />{/if}
+{#if adding}<Run taken={apps.value?.items.map((a) => a.name) ?? []} kept={kept.value?.items ?? []} onclose={() => (adding = false)} />{/if}

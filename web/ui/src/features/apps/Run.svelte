@@ -5,25 +5,30 @@
   import Dialog from '../../components/forms/Dialog.svelte';
   import Do from '../../components/forms/Do.svelte';
   import Problem from '../../components/common/Problem.svelte';
-  import { newKey, path, send, upload } from '../../lib/api';
+  import { ApiError, newKey, path, send, upload } from '../../lib/api';
   import { own, t } from '../../lib/i18n.svelte';
   import { router, href } from '../../lib/router.svelte';
   import { visible } from '../../lib/text';
-  import type { AppRequest, StoredImage } from '../../lib/types';
+  import type { AppRequest, AppStatus, AppVolume, KeptVolumeStatus, StoredImage } from '../../lib/types';
   import { appCommand, splitWords } from './command';
   import { en } from './en';
   import FileFields from './FileFields.svelte';
   import { filesProblem, readFiles, type ChosenFile } from './files';
+  import ImageFiles from './ImageFiles.svelte';
+  import { size } from './shown';
   import { dialogTexts } from './texts';
   import { readVariables } from './variables';
-  let { name: fixed = '', volume = false, worker: isWorker = false, taken = [], onclose }: {
+  import { volumeTexts } from './volumeTexts';
+  import { rememberWarnings } from './warnings.svelte';
+  let { name: fixed = '', volume, worker: isWorker = false, taken = [], kept = [], onclose }: {
     /** The app that gets a new version. volume and worker describe that app. */
-    name?: string; volume?: boolean; worker?: boolean;
+    name?: string; volume?: AppVolume; worker?: boolean;
     /** The names of the existing apps. */
-    taken?: string[]; onclose: () => void;
+    taken?: string[]; kept?: KeptVolumeStatus[]; onclose: () => void;
   } = $props();
   const texts = $derived(own(en));
   const words = $derived(dialogTexts());
+  const volumeWords = $derived(volumeTexts());
   let inRegistry = $state(false);
   let reference = $state('');
   let worker = $state(untrack(() => isWorker));
@@ -38,6 +43,11 @@
   let volumeSize = $state<number | null>(null);
   let dailyCopy = $state(true);
   let stopForCopy = $state(false);
+  let imageFiles = $state(untrack(() => volume?.image_files));
+  let discardFiles = $state(false);
+  let askedFor = $state<string[]>([]); // the fields that refusals have named, such as body.image_files
+  let uploaded: { file: File; tag: string; image: StoredImage } | undefined; // an answer to a refusal needs no second upload
+  const left = $derived(kept.find((v) => !v.replaced && v.app === name.trim() && (!account.trim() || v.account === account.trim())));
   let env = $state('');
   let files = $state<ChosenFile[]>([]);
   let health = $state('');
@@ -76,6 +86,8 @@
       if (!dailyCopy) body.daily_copy = false;
       if (dailyCopy && stopForCopy) body.stop_for_copy = true;
     }
+    if (imageFiles && imageFiles !== volume?.image_files) body.image_files = imageFiles;
+    if (discardFiles) body.discard_files = true;
     if (port && !worker) body.port = port;
     if (memory) body.memory = memory * 2 ** 20;
     if (cpu) body.cpu = cpu;
@@ -95,14 +107,19 @@
     error = null;
     try {
       const contents = files.length ? { set_files: await readFiles(files) } : {};
-      const image = await upload<StoredImage>(path('app-images'), file, {
+      const image = uploaded?.file === file && uploaded.tag === tag ? uploaded.image : await upload<StoredImage>(path('app-images'), file, {
         method: 'POST', contentType: 'application/octet-stream', key: newKey(), query: { name: tag.trim() }, timeoutMs: 3_600_000, signal: stop.signal,
       }, (s) => (share = s));
-      await send('PUT', path('apps', name.trim()), { ...settings(), ...contents, image: image.digest }, { create: !fixed });
+      uploaded = { file, tag, image };
+      const body = { ...settings(), ...contents, image: image.digest };
+      rememberWarnings(await send<AppStatus>('PUT', path('apps', name.trim()), body, { create: !fixed }));
       onclose();
       router.go(href('apps', name.trim()));
     } catch (e) {
       if (!stop.signal.aborted) error = e;
+      const fields = e instanceof ApiError ? (e.problem?.errors ?? []).map((field) => field.location ?? '') : [];
+      if (fields.includes('body.image')) uploaded = undefined; // the nodes have deleted it meanwhile
+      askedFor = [...askedFor, ...fields];
     }
     share = -1;
   }
@@ -135,21 +152,35 @@
       <div class="field">
         <label for="a-folders">{texts.foldersToKeep}</label>
         <textarea id="a-folders" class="mono" rows="2" spellcheck="false" placeholder="/data" bind:value={folders}></textarea>
+        <span class="hint">{volumeWords.foldersHint}</span>
       </div>
       {#if folders.trim() || keepDeclared}
         <div class="field">
           <label for="a-volume">{texts.volumeSize}</label>
-          <input id="a-volume" type="number" min="16" placeholder="1024" bind:value={volumeSize} />
+          <input id="a-volume" type="number" min="16" placeholder={String((left?.size ?? 2 ** 30) / 2 ** 20)} bind:value={volumeSize} />
         </div>
         <label class="check"><input type="checkbox" bind:checked={dailyCopy} />{texts.dailyMore}</label>
         {#if dailyCopy}<label class="check"><input type="checkbox" bind:checked={stopForCopy} />{texts.stopForCopy}</label>{/if}
       {/if}
     {/if}
-    <details><summary>{texts.more}</summary>
+    {#if left}
+      <p class="notice warn" data-takes-over>
+        {volumeWords.takesOver(visible([left.path, ...(left.folders ?? [])].join(' '), 200), size(left.size))}
+        {#if (volumeSize ?? 0) * 2 ** 20 > left.size}{volumeWords.enlarges}{/if}
+      </p>
+    {/if}
+    {#if askedFor.includes('body.image_files') && !imageFiles}<p class="notice warn" role="alert">{volumeWords.needChoice}</p>{/if}
+    {#if volume || askedFor.includes('body.image_files')}<ImageFiles bind:choice={imageFiles} />{/if}
+    {#if askedFor.includes('body.discard_files')}
+      <label class="check"><input type="checkbox" bind:checked={discardFiles} />{volumeWords.discard}</label>
+    {/if}
+    <details open={(!!fixed && askedFor.includes('body.no_volume')) || undefined}><summary>{texts.more}</summary>
       <div class="stack inner">
         <div class="field"><label for="a-env">{texts.env}</label><textarea id="a-env" class="mono" rows="3" spellcheck="false" bind:value={env}></textarea>{#if fixed}<span class="hint">{texts.envKept}</span>{/if}</div>
         <FileFields bind:chosen={files} />
-        {#if !fixed}
+        {#if fixed}
+          <label class="check"><input type="checkbox" bind:checked={() => !keepDeclared, (on) => (keepDeclared = !on)} />{volumeWords.noNewFolders}</label>
+        {:else}
           <div class="field">
             <label for="a-command">{texts.command}</label>
             <input id="a-command" type="text" class="mono" autocapitalize="none" aria-invalid={!command} bind:value={commandLine} />

@@ -6,13 +6,19 @@
   import Time from '../../components/common/Time.svelte';
   import { path, send } from '../../lib/api';
   import { own } from '../../lib/i18n.svelte';
-  import type { AppStatus } from '../../lib/types';
+  import type { AppRequest, AppStatus } from '../../lib/types';
   import { en } from './en';
+  import ImageFiles from './ImageFiles.svelte';
   import { dialogTexts } from './texts';
+  import { rememberWarnings } from './warnings.svelte';
   let { app }: { app: AppStatus } = $props();
   const texts = $derived(own(en));
   let wanted = $state(0);
-  const goBack = (key: string) => send('POST', path('apps', app.name, 'rollback'), { version: wanted }, { key });
+  let imageFiles = $state<AppRequest['image_files']>();
+  async function goBack(key: string) {
+    const body = { version: wanted, image_files: app.volume?.image_files ? undefined : imageFiles };
+    rememberWarnings(await send<AppStatus>('POST', path('apps', app.name, 'rollback'), body, { key }));
+  }
 </script>
 
 <section class="panel" data-versions>
@@ -34,7 +40,9 @@
   </ul>
 </section>
 {#if wanted}
-  <Ask title={texts.backTo(wanted)} word={texts.rollback} scope="operator" run={goBack} onclose={() => (wanted = 0)}><p>{texts.rollbackMore} {app.volume ? texts.withVolume : texts.servesOn} {dialogTexts().filesLost}</p></Ask>
+  <Ask title={texts.backTo(wanted)} word={texts.rollback} scope="operator" run={goBack} onclose={() => (wanted = 0)}><p>{texts.rollbackMore} {app.volume ? texts.withVolume : texts.servesOn} {dialogTexts().filesLost}</p>
+    {#if app.volume && !app.volume.image_files}<ImageFiles bind:choice={imageFiles} />{/if}
+  </Ask>
 {/if}
 
 <style>

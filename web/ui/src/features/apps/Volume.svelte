@@ -8,16 +8,23 @@
   import Said from '../../components/common/Said.svelte';
   import Time from '../../components/common/Time.svelte';
   import { path, send } from '../../lib/api';
-  import { own } from '../../lib/i18n.svelte';
+  import { own, t } from '../../lib/i18n.svelte';
   import type { AppRequest, AppStatus, AppVolume } from '../../lib/types';
   import { en } from './en';
+  import ImageFiles from './ImageFiles.svelte';
   import { size } from './shown';
   import { dialogTexts } from './texts';
+  import { volumeTexts } from './volumeTexts';
+  import { rememberWarnings } from './warnings.svelte';
   let { app, volume }: { app: AppStatus; volume: AppVolume } = $props();
   const texts = $derived(own(en));
+  const words = $derived(volumeTexts());
   const MiB = 2 ** 20;
   let dialog = $state<'' | 'grow' | 'dailyOn' | 'dailyOff' | 'copyNow' | 'restore' | 'cancelRestore'>('');
   let mebibytes = $state<number | null>(null);
+  let choosing = $state<'' | 'imageFiles' | 'failover'>('');
+  let imageFiles = $state<AppRequest['image_files']>();
+  let failover = $state(false);
   let job = '';
   let previous = $state(false);
   const toggle = $derived(volume.daily_copy ? 'dailyOff' : 'dailyOn');
@@ -36,6 +43,15 @@
     previous = false;
     job = volume.job ?? '';
     dialog = which;
+  }
+  function choose(which: typeof choosing) {
+    imageFiles = volume.image_files;
+    failover = !!volume.failover;
+    choosing = which;
+  }
+  async function saveChoice(key: string) {
+    const body: AppRequest = choosing === 'failover' ? { failover } : { image_files: imageFiles };
+    rememberWarnings(await send<AppStatus>('PUT', path('apps', app.name), body, { key }));
   }
   function run(key: string) {
     if (dialog === 'copyNow') return send('POST', path('apps', app.name, 'volume', 'copy'), undefined, { key });
@@ -66,6 +82,12 @@
       <dd>{volume.live_copy || volume.live_daily_copy ? texts.keepsRunning : texts.restarts}</dd>
       <dt>{texts.newestCopy}</dt>
       <dd><Time at={volume.copied} /></dd>
+      <dt>{words.imageFiles}</dt>
+      <dd>{volume.image_files ? words.choices[volume.image_files] : words.notChosen}</dd>
+      {#if volume.temporary}
+        <dt>{words.failover}</dt>
+        <dd>{words.failoverStates[volume.failover ? 'on' : 'off']}</dd>
+      {/if}
     </dl>
     {#if volume.copy_job || volume.job}<p role="status">{texts.copying}</p>{/if}
     {#if volume.last_copy_job?.fault}<p>{texts.copyFailed} <Said text={volume.last_copy_job.fault} max={300} /></p>{/if}
@@ -77,9 +99,22 @@
       {#if volume.copied && !volume.restoring}<Do onclick={() => open('restore')}>{texts.restore}</Do>{/if}
       {#if volume.restoring}<Do onclick={() => open('cancelRestore')}>{texts.cancelRestore}</Do>{/if}
       <Do onclick={() => open('grow')}>{texts.grow}</Do>
+      <Do onclick={() => choose('imageFiles')}>{words.imageFiles}</Do>
+      {#if volume.temporary}<Do onclick={() => choose('failover')}>{words.failover}</Do>{/if}
     </div>
   </div>
 </section>
+{#if choosing}
+  {@const why = choosing === 'imageFiles' && imageFiles === volume.image_files ? dialogTexts().unchanged : ''}
+  <Ask title={words[choosing]} word={t().common.save} scope="operator" {why} run={saveChoice} onclose={() => (choosing = '')}>
+    {#if choosing === 'failover'}
+      <label class="check"><input type="checkbox" bind:checked={failover} />{words.failoverAsk}</label>
+    {:else}
+      <ImageFiles bind:choice={imageFiles} />
+      {#if [imageFiles, volume.image_files].includes('copy')}<p>{texts.withVolume}</p>{/if}
+    {/if}
+  </Ask>
+{/if}
 {#if dialog}
   <Ask title={texts[dialog]} word={texts[dialog]} scope="operator" danger={dialog === 'restore'} {why} {run} onclose={() => (dialog = '')}>
     {#if dialog === 'grow'}

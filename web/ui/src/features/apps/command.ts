@@ -33,6 +33,8 @@ export function appCommand(start: string[], request: AppRequest): string {
     'volume-size': mebibytes(request.volume?.size),
     'no-daily-copy': request.daily_copy === false,
     'stop-for-copy': request.stop_for_copy,
+    'image-files': request.image_files,
+    'discard-files': request.discard_files,
     env: Object.entries(request.set_variables ?? {}).map(([name, value]) => `${name}=${value}`),
   };
   const words = ['palisade', 'app', ...start];
