@@ -1,10 +1,10 @@
 package apps
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/palisade/palisade/apphost/filetree"
@@ -41,9 +41,12 @@ func (c *volumeChange) checkImageFiles(ctx context.Context, a *state.App) error 
 	old, folders, pending := c.before.AllFolders(), a.AllFolders(), c.upgradePending() != nil
 	added := slices.DeleteFunc(a.AllFolders(), func(folder string) bool { return slices.Contains(old, folder) })
 	wanted, seed := c.list(ctx, a.Image.Digest, folders), c.seed(ctx, folders)
-	present := seed
-	if merged := c.mergedImage(a); merged != "" {
+	present, merged := seed, c.mergedImage(a)
+	if merged != "" {
 		present = c.list(ctx, merged, folders)
+	} else if last := c.before.Policy.Merged; last.Digest != "" {
+		present = maps.Clone(seed)
+		maps.Copy(present, c.storedListing(ctx, last))
 	}
 	hidden := compareFiles(old, present, wanted)
 	// A new folder begins with the files of the new image. It would hide those of the present one if the app has to go back.
@@ -53,23 +56,27 @@ func (c *volumeChange) checkImageFiles(ctx context.Context, a *state.App) error 
 			return err
 		}
 	}
-	switch {
-	case len(hidden.folders) == 0:
+	switch differs := len(hidden.folders) > 0; {
 	case a.MergesImageFiles():
-		a.Policy.CopyRequest = state.NewID("j")
+		if differs || !c.before.MergesImageFiles() { // a restore may have brought older files back, which only the host can tell
+			a.Policy.CopyRequest = state.NewID("j")
+		}
 		if len(hidden.removed) > 0 {
 			c.warn(apitypes.WarnFilesRemain, hidden.removed, "the volume keeps files that the image no longer has: %s", pathList(hidden.removed))
 		}
-	case pending:
+	case differs && pending:
 		c.warnings = append(c.warnings, hiddenWarning(hidden.summary()))
-	default:
+	case differs:
 		a.Hidden = hidden.summary()
 	}
 	if pending {
 		return nil
 	}
-	if !a.MergesImageFiles() {
-		seed = present
+	if merged != "" && !a.MergesImageFiles() {
+		maps.DeleteFunc(present, func(folder string, _ filetree.Files) bool { return slices.Contains(added, folder) })
+		if err := c.storeListing(&a.Policy.Merged, present); err != nil {
+			return err
+		}
 	}
 	return c.storeSeed(a, seed, wanted, added)
 }
@@ -103,65 +110,6 @@ func (c *volumeChange) needChoice(ctx context.Context, hidden, hiddenLater fileC
 	}
 	return api.RefuseField("body.image_files", nil, `is needed, because %s. Choose for this app. "copy": each update copies the volume, `+
 		`then writes the image's changed files into it, and deletes nothing. "keep": the volume's files stay, and each such update warns`, why)
-}
-
-// list returns the files of an image in these folders, or nil if they are unknown.
-func (c *volumeChange) list(ctx context.Context, digest string, folders []string) filetree.Listing {
-	tree := c.tree(ctx, digest)
-	if tree == nil {
-		return nil
-	}
-	listing, err := tree.List(folders)
-	if err != nil {
-		c.node.Log.Info("the files of an image could not be listed", "image", digest, "error", err)
-	}
-	return listing
-}
-
-// seed returns VolumePolicy.Seed for all folders. Those whose files are unknown are nil.
-func (c *volumeChange) seed(ctx context.Context, folders []string) filetree.Listing {
-	seed := filetree.Listing{}
-	if digest := c.before.Policy.Seed.Digest; digest != "" {
-		stored, err := c.images.Listing(ctx, digest)
-		if err != nil {
-			c.node.Log.Info("the list of a volume's first files could not be read", "file", digest, "error", err)
-			return seed
-		}
-		seed = stored
-	}
-	var first, present filetree.Listing
-	for _, folder := range folders {
-		switch {
-		case seed[folder] != nil:
-		case !c.before.Policy.Recorded && slices.Contains(c.before.AllFolders(), folder): // earlier updates may have been hidden
-			if first == nil {
-				first = c.list(ctx, c.oldestImage(), folders)
-			}
-			seed[folder] = first[folder]
-		default:
-			if present == nil {
-				present = c.list(ctx, c.before.Image.Digest, folders)
-			}
-			seed[folder] = present[folder]
-		}
-	}
-	return seed
-}
-
-// storeSeed sets VolumePolicy.Seed. Without a file in any folder, it needs none.
-func (c *volumeChange) storeSeed(a *state.App, known, wanted filetree.Listing, added []string) (err error) {
-	seed, needed := filetree.Listing{}, a.Policy.Seed.Digest != ""
-	for _, folder := range a.AllFolders() {
-		seed[folder] = known[folder] // if they are unknown, all of the image's files count as changed
-		if slices.Contains(added, folder) {
-			seed[folder] = wanted[folder]
-		}
-		needed = needed || wanted == nil || len(known[folder])+len(wanted[folder]) > 0
-	}
-	if needed {
-		a.Policy.Seed, err = archiveResult(c.images.AddFile(bytes.NewReader(seed.Encode())))
-	}
-	return err
 }
 
 // compareFiles compares some folders of two listings. A folder by itself is no change, because it has no code.

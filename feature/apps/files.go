@@ -53,7 +53,7 @@ func hasFiles(dir string) bool {
 func usedImages(c *state.Catalog) map[string]bool {
 	used := map[string]bool{}
 	for _, a := range c.Apps {
-		used[a.Image.Digest], used[a.Policy.Seed.Digest] = true, true
+		used[a.Image.Digest], used[a.Policy.Seed.Digest], used[a.Policy.Merged.Digest] = true, true, true
 	}
 	for _, p := range c.Places {
 		used[p.Image.Digest] = true
@@ -69,7 +69,8 @@ func usedImages(c *state.Catalog) map[string]bool {
 	}
 	for _, v := range c.Kept {
 		used[v.Copies.Newest.Archive.Digest], used[v.Copies.Previous.Archive.Digest] = true, true
-		used[v.Saved.Digest], used[v.Kept.Image.Digest], used[v.Kept.Policy.Seed.Digest] = true, true, true
+		used[v.Saved.Digest], used[v.Kept.Image.Digest] = true, true
+		used[v.Kept.Policy.Seed.Digest], used[v.Kept.Policy.Merged.Digest] = true, true
 	}
 	for _, r := range c.Releases {
 		used[r.Image.Digest] = true

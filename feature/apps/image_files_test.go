@@ -107,6 +107,23 @@ func TestCopiedFilesFollowFailuresRestoresAndKeptVolumes(t *testing.T) {
 	}
 }
 
+func TestARestoreBringsOverwrittenFilesBackOnlyWithKeep(t *testing.T) {
+	h := runSite(t, apitest.New(t), apitypes.AppRequest{})
+	h.put(apitypes.AppRequest{Image: h.site("2"), ImageFiles: state.ImageFilesCopy})
+	h.put(apitypes.AppRequest{ImageFiles: state.ImageFilesKeep})
+	if a := h.put(apitypes.AppRequest{Image: h.site("1")}); !hasWarning(a, apitypes.WarnFilesHidden) {
+		t.Error("the volume has the second code, but the first image gets no warning")
+	}
+	h.put(apitypes.AppRequest{Image: h.site("2")})
+	call[any](h.b, "POST", shopPath+"/volume/restore", apitypes.VolumeRestore{}, 200)
+	h.settle()
+	h.serves("after the restore", "1 mine")
+	h.put(apitypes.AppRequest{ImageFiles: state.ImageFilesCopy})
+	if h.serves("with copy again", "2 mine"); h.replicaOf("shop").copies != 1 {
+		t.Error("the restored files were replaced without a copy")
+	}
+}
+
 func TestAKeptVolumeHidesNoCodeEither(t *testing.T) {
 	h := runSite(t, apitest.New(t), apitypes.AppRequest{})
 	call[any](h.b, "DELETE", shopPath, nil, 204)

@@ -24,9 +24,10 @@ type VolumePolicy struct {
 	Recorded  bool     `json:"recorded,omitempty"`
 	Automatic []string `json:"automatic,omitempty"` // the folders that an image has declared, and that nobody had named
 	NoVolume  bool     `json:"no_volume,omitempty"` // the app gets no more automatic folders
-	// Seed is a filetree.Listing of the image's files that the volume has. A folder that it lacks has those of the present image. With
-	// ImageFilesCopy, it is not updated: see hostapi.Merge.
-	Seed       hostapi.Image `json:"seed,omitzero"`
+	// Seed is a filetree.Listing of the files with which the folders began. A folder that it lacks has those of the present image.
+	Seed hostapi.Image `json:"seed,omitzero"`
+	// Merged lists the files that hosts had copied into the volume when ImageFilesCopy last ended. Seed stays, for older archives.
+	Merged     hostapi.Image `json:"merged,omitzero"`
 	ImageFiles string        `json:"image_files,omitempty"` // "" until the customer has chosen
 	// CopyRequest is a random id for the last change that replaces files. The volume is copied first; see Volume.CopiedFor.
 	CopyRequest string `json:"copy_request,omitempty"`
