@@ -28,6 +28,8 @@ type PutObject struct {
 	ID         string `pb:"2"`
 	Data       string `pb:"3,binary" audit:"data"`
 	IfRevision uint64 `pb:"4"` // if not zero, must equal the object's revision
+	// IfMissing refuses the op with CodeRevision if the object exists, so that only one of several concurrent writers creates it.
+	IfMissing bool `pb:"5,since=20"`
 }
 
 // DeleteObject removes an object.
@@ -81,6 +83,8 @@ func (op PutObject) apply(a *applier) Result {
 	}
 	_, isExemption := table.Get(&a.exemptions.byID, []byte(op.ID))
 	switch {
+	case known && op.IfMissing:
+		return Result{Err: &Error{CodeRevision, "id", op.Kind + " " + op.ID + " exists already"}}
 	case len(op.Data) > MaxObjectBytes:
 		return Result{Err: &Error{CodeInvalid, "data", fmt.Sprintf("has %d bytes, at most %d are allowed", len(op.Data), MaxObjectBytes)}}
 	case op.Kind == ObjectException && isExemption:
