@@ -41,6 +41,9 @@ type Block struct {
 	_            struct{} `for:"NewOnly" pb:"140,since=17" audit:"new_only"`
 	// EndsOnResale takes the place of a Holder if only billing may tell who has the address next. The leader ends such a block.
 	EndsOnResale bool `pb:"72,since=19" audit:"ends_on_resale"`
+	// BySupport marks a filter that a caller with ScopeSupport has made. Actor can't tell that: a user's role changes, and the state does
+	// not keep the roles of single sign-on.
+	BySupport bool `pb:"160,since=20" audit:"by_support"`
 	// Index is the log index at which the state, the terms or the exceptions last changed. A node whose kernel has reached it enforces the
 	// block if it is active, and does not enforce it if it is over.
 	Index    uint64 `pb:"12"`

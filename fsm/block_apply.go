@@ -14,7 +14,7 @@ func (op AddBlock) apply(a *applier) Result {
 	b := &Block{
 		Terms: op.terms(), Reason: cmp.Or(op.Reason, ReasonManual), Note: op.Note, PublicNote: op.PublicNote, Actor: a.actor,
 		State: BlockActive, CreatedAt: a.blockTime(), Index: a.index, Incident: op.Incident, Original: op.Original,
-		MailCustomer: op.MailCustomer, EndsOnResale: op.EndsOnResale,
+		MailCustomer: op.MailCustomer, EndsOnResale: op.EndsOnResale, BySupport: op.BySupport,
 	}
 	var refused *Error
 	if refused = first(checkWord("reason", b.Reason), checkNote(b.Note), checkPublicNote(b.PublicNote),

@@ -66,6 +66,7 @@ type AddBlock struct {
 	MailCustomer string   `pb:"131,intern,since=16" audit:"mail_customer"`
 	_            struct{} `for:"NewOnly" pb:"140,since=17" audit:"new_only"`
 	EndsOnResale bool     `pb:"72,since=19" audit:"ends_on_resale"`
+	BySupport    bool     `pb:"160,since=20" audit:"by_support"`
 }
 
 // LiftBlock ends an active block or cancels a pending one. Lifting one that is over is refused with CodeConflict.

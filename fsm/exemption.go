@@ -53,6 +53,8 @@ type Cause struct {
 	// can tell that, so such a cause selects no block.
 	Rate   uint64       `pb:"8" audit:"rate"`
 	Remote netip.Prefix `pb:"9" audit:"remote"`
+	// ExceptLegal leaves out the blocks of ReasonLegal, also those that are added later.
+	ExceptLegal bool `pb:"10,since=20" audit:"except_legal"`
 }
 
 const anyPolicy = "policy:"
@@ -81,6 +83,8 @@ func (e *Exemption) AppliesTo(b *Block) bool {
 	c, byPolicy := &e.From, strings.HasPrefix(b.Actor, anyPolicy)
 	switch {
 	case e.NewBlocksOnly, c.Rate > 0, c.Remote.IsValid(), slices.Contains(e.Excluded, b.originalID()):
+		return false
+	case c.ExceptLegal && b.Reason == ReasonLegal:
 		return false
 	case b.IsFilter():
 		return e.appliesToFilter(b)
@@ -152,7 +156,8 @@ func (e *Exemption) AllowsAddress() bool {
 
 func (c *Cause) equal(o *Cause) bool {
 	sameBlocks := c.Reason == o.Reason && c.Incident == o.Incident && c.On == o.On && c.Author == o.Author && c.Block == o.Block
-	return sameBlocks && slices.Equal(c.Ports, o.Ports) && c.Direction == o.Direction && c.Remote == o.Remote && c.Rate == o.Rate
+	sameTraffic := slices.Equal(c.Ports, o.Ports) && c.Direction == o.Direction && c.Remote == o.Remote && c.Rate == o.Rate
+	return sameBlocks && sameTraffic && c.ExceptLegal == o.ExceptLegal
 }
 
 // lastsBeyond reports whether the exemption still holds at a time.

@@ -180,7 +180,7 @@ func (c *comparison) carryOver(b *fsm.Block) (ops []fsm.Op) {
 	op := fsm.AddBlock{
 		Target: b.Target, Terms: b.Terms, Reason: b.Reason, Note: carried(b.Note, b.ID), StartsAt: b.StartsAt, EndsAt: end(b), Force: true,
 		PublicNote: b.PublicNote, Override: b.Override, Holder: b.Holder, Incident: b.Incident, MailCustomer: b.MailCustomer,
-		EndsOnResale: b.EndsOnResale,
+		EndsOnResale: b.EndsOnResale, BySupport: b.BySupport,
 	}
 	if c.from.HasExemptions() {
 		op.Original = cmp.Or(b.Original, b.ID)

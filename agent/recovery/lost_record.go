@@ -27,6 +27,7 @@ type auditObject struct {
 	ConfirmBy        time.Time `json:"confirm_by"`
 	MailCustomer     string    `json:"mail_customer"`
 	EndsOnResale     bool      `json:"ends_on_resale"`
+	BySupport        bool      `json:"by_support"`
 	Holder           *struct{}
 	Override         *struct{}
 
@@ -40,6 +41,7 @@ type auditObject struct {
 		Direction                       fsm.Direction
 		Rate                            uint64
 		Remote                          netip.Prefix
+		ExceptLegal                     bool `json:"except_legal"`
 	}
 	Block         string
 	Excluded      []string
@@ -64,7 +66,7 @@ func (o *auditObject) block() *fsm.Block {
 	b := &fsm.Block{
 		ID: o.ID, Target: fsm.Target(o.Target), Reason: o.Reason, Note: o.Note, Actor: o.Actor, State: o.State,
 		CreatedAt: o.CreatedAt, StartsAt: o.StartsAt, EndsAt: o.EndsAt, ConfirmBy: o.ConfirmBy, MailCustomer: o.MailCustomer,
-		Terms: o.Terms(), EndsOnResale: o.EndsOnResale,
+		Terms: o.Terms(), EndsOnResale: o.EndsOnResale, BySupport: o.BySupport,
 	}
 	if senders := o.From.Senders; senders.List != "" || len(senders.Prefixes) > 0 {
 		b.From = &senders
@@ -85,7 +87,7 @@ func (o *auditObject) exemption() *fsm.Exemption {
 		WhileBlocked: o.WhileBlocked, NewBlocksOnly: o.NewBlocksOnly, PassesFilters: o.PassesFilters,
 		From: fsm.Cause{
 			Reason: c.Reason, Incident: c.Incident, Author: c.Author, Block: c.Block, On: fsm.Target(c.On), Ports: c.Ports.Ranges(),
-			Direction: c.Direction, Rate: c.Rate, Remote: c.Remote,
+			Direction: c.Direction, Rate: c.Rate, Remote: c.Remote, ExceptLegal: c.ExceptLegal,
 		},
 	}
 }

@@ -197,7 +197,7 @@ func (p *planner) lapses(gone *fsm.VM, f former) bool {
 func copied(b *fsm.Block, vm string, now time.Time) fsm.AddBlock {
 	op := fsm.AddBlock{
 		Target: fsm.Target{VM: vm}, Terms: b.Terms, Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote, EndsAt: b.EndsAt,
-		Override: b.Override, MailCustomer: b.MailCustomer,
+		Override: b.Override, MailCustomer: b.MailCustomer, BySupport: b.BySupport,
 	}
 	op.Incident, op.Original, op.Replaces = b.Incident, cmp.Or(b.Original, b.ID), b.Target.VM
 	if b.State == fsm.BlockPending {
