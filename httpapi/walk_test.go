@@ -7,6 +7,7 @@ import (
 	"io"
 	"maps"
 	"net/http"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -22,16 +23,16 @@ import (
 
 // mayUse returns who may use each route, by the id of its operation. The routes say so themselves, but a mistake there would go unnoticed:
 // whoever adds a route, or opens one to another scope, must confirm it here. Each letter is a scope: "a" admin, "o" operator, "b" billing,
-// "u" auditor, "v" viewer, "m" metrics, "r" reporter, "k" blocker. "-" is a caller without valid credentials.
+// "s" support, "u" auditor, "v" viewer, "m" metrics, "r" reporter, "k" blocker. "-" is a caller without valid credentials.
 func mayUse() map[string]string {
-	const read, write = "aouv", "ao"
+	const read, infrastructure, write, tickets = "aosuv", "aouv", "ao", "aos"
 	const billed = "b"
 	return map[string]string{
 		"list-blocks": read + billed, "get-block": read + billed, "block-receipts": read + billed,
-		"add-block": write + billed, "lift-reason": write + billed, "bulk-blocks": write + billed, "sync-blocks": write + billed,
+		"add-block": tickets + billed, "lift-reason": write + billed, "bulk-blocks": write + billed, "sync-blocks": write + billed,
 		"reconcile-services": write + billed,
-		"patch-block":        write + billed, "confirm-block": write + billed, "lift-block": write + billed,
-		"unblock-block": write + billed, "undo-block": write + billed, "resume-block": write,
+		"patch-block":        tickets + billed, "confirm-block": write + billed, "lift-block": tickets + billed,
+		"unblock-block": tickets + billed, "undo-block": tickets + billed, "resume-block": write,
 		"admit-billing-report": "a",
 		"get-restriction":      read + billed,
 		"list-vms":             read + billed, "get-vm": read + billed, "list-accounts": read + billed, "get-account": read + billed,
@@ -40,15 +41,17 @@ func mayUse() map[string]string {
 		"parse-time": read + billed,
 		"overview":   read, "schedule": read, "list-nodes": read, "get-node": read, "explain": read, "events": read + billed,
 		"status":      read + billed,
-		"list-guards": read, "add-guard": "a", "remove-guard": "a", "remove-vm-guard": "a",
+		"list-guards": infrastructure, "add-guard": "a", "remove-guard": "a", "remove-vm-guard": "a",
 		"put-ban": write + "k", "delete-ban": write + "k", "lift-bans": write,
-		"list-exemptions": read + billed, "add-exemption": write, "patch-exemption": write, "delete-exemption": write,
-		"get-settings": read, "put-settings": "a", "export-config": "a", "diff-config": "a", "apply-config": "a",
+		"list-exemptions": read + billed, "add-exemption": tickets, "patch-exemption": write, "delete-exemption": write,
+		"get-settings": infrastructure, "put-settings": "a", "export-config": "a", "diff-config": "a", "apply-config": "a",
 		"list-audit": "au", "export-audit": "au", "verify-audit": "au", "debug-bundle": "a", "backup": "a",
 		"patch-node": "a", "drain-node": "a", "undrain-node": "a", "retire-node": "a", "settle-epoch": "a",
-		"login": "aobuvmrk-", "login-methods": "aobuvmrk-", "login-oidc": "aobuvmrk-", "login-oidc-callback": "aobuvmrk-",
-		"logout": "aobuvmrk", "whoami": "aobuvmrk", "list-sessions": "aobuvmrk", "end-session": "aobuvmrk", "change-password": "aobuvmrk",
-		"new-codes": "aobuvmrk", "put-codes": "aobuvmrk", "reset-codes": "a",
+		"login": "aosbuvmrk-", "login-methods": "aosbuvmrk-", "login-oidc": "aosbuvmrk-",
+		"login-oidc-callback": "aosbuvmrk-",
+		"logout":              "aosbuvmrk", "whoami": "aosbuvmrk", "list-sessions": "aosbuvmrk", "end-session": "aosbuvmrk",
+		"change-password": "aosbuvmrk",
+		"new-codes":       "aosbuvmrk", "put-codes": "aosbuvmrk", "reset-codes": "a",
 		"list-users": "au", "get-user": "au", "put-user": "a", "delete-user": "a",
 		"list-tokens": "au", "create-token": "a", "delete-token": "a", "rotate-token": "a", "finish-token-rotation": "a",
 		"list-join-tokens": "au", "create-join-token": "a", "delete-join-token": "a",
@@ -56,7 +59,7 @@ func mayUse() map[string]string {
 		"confirm-token": "", "confirm-user": "", // by the Unix socket alone, see confirm_test.go
 		"metrics":      "aouvm",
 		"libvirt-hook": "", // by the Unix socket alone, see hook_test.go
-		"openapi":      "aobuvmrk-", "healthz": "aobuvmrk-", "readyz": "aobuvmrk-",
+		"openapi":      "aosbuvmrk-", "healthz": "aosbuvmrk-", "readyz": "aosbuvmrk-",
 	}
 }
 
@@ -197,6 +200,19 @@ func walkSample(rt route) request {
 	return q
 }
 
+// withSupportsFilter makes a request that adds or changes a block one about a filter, because support may write no other block.
+func withSupportsFilter(t *testing.T, f *apitest.Fleet, rt route, q request) request {
+	switch rt.ID {
+	case "add-block":
+		q.body = `{"target":{"to_vm":"vm-1"},"from":{"prefixes":["203.0.113.9"]},"duration":"1d"}`
+	case "patch-block":
+		from := &fsm.Senders{Prefixes: []netip.Prefix{mustPrefix(t, "203.0.113.9/32")}}
+		b := f.Apply(fsm.AddBlock{Target: fsm.Target{ToVM: "vm-1"}, Terms: fsm.Terms{From: from}, Duration: time.Hour, BySupport: true}).Block
+		q.path, q.header = "/v1/blocks/"+b.ID, map[string]string{"If-Match": api.ETag(b.Revision)}
+	}
+	return q
+}
+
 // TestEveryRouteWithEveryCredential sends a request to each route with each credential, valid or not, on a leader and on a follower. A
 // refused request must not write anything, and no answer may repeat the token.
 //
@@ -235,6 +251,9 @@ func TestEveryRouteWithEveryCredential(t *testing.T) {
 				q.token = c.token
 				if rt.ID == "patch-block" {
 					q.header = map[string]string{"If-Match": `"6"`}
+				}
+				if c.class == "s" && !c.bare {
+					q = withSupportsFilter(t, f, rt, q)
 				}
 				if c.cookie != "" {
 					q.header = maps.Clone(q.header)

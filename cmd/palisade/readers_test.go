@@ -37,7 +37,7 @@ type readers struct {
 func letters() map[fsm.Scope]string {
 	return map[fsm.Scope]string{
 		fsm.ScopeAdmin: "a", fsm.ScopeOperator: "o", fsm.ScopeAuditor: "u", fsm.ScopeViewer: "v", fsm.ScopeBilling: "b", fsm.ScopeMetrics: "m",
-		fsm.ScopeReporter: "r", fsm.ScopeBlocker: "k",
+		fsm.ScopeReporter: "r", fsm.ScopeBlocker: "k", fsm.ScopeSupport: "s",
 	}
 }
 
@@ -58,6 +58,7 @@ func readReaders(t *testing.T) readers {
 		if strings.HasPrefix(words[2], "/") {
 			into, names = out.routes, []string{words[1] + " " + words[2]}
 		} else {
+			words[0] = strings.Replace(words[0], "v", "vs", 1)
 			for _, field := range words[2:] {
 				names = append(names, words[1]+"."+field)
 			}

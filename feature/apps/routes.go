@@ -21,7 +21,7 @@ func operation(method, path, id, summary string, scope fsm.Scope, codes ...wire.
 
 // routes returns the routes for people.
 func (s *service) routes() []api.Route {
-	const admin, operator, viewer = fsm.ScopeAdmin, fsm.ScopeOperator, fsm.ScopeViewer
+	const admin, operator, viewer = fsm.ScopeAdmin, fsm.ScopeOperator, api.ScopeInfrastructure
 	transfer := operation(http.MethodPost, "/v1/apps/{name}/transfer", "transfer-app",
 		"Give an app to another account, without its variables, output and earlier versions", operator,
 		wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade)
@@ -46,7 +46,7 @@ func (s *service) routes() []api.Route {
 // customerRoutes returns the routes that the token of an account may use as well. Each handler keeps such a caller to his own apps, see
 // customer_access.go.
 func (s *service) customerRoutes() []api.Route {
-	const operator, viewer = fsm.ScopeOperator, fsm.ScopeViewer
+	const operator, viewer = fsm.ScopeOperator, api.ScopeInfrastructure
 	op := func(method, path, id, summary string, scope fsm.Scope, codes ...wire.Code) api.Operation {
 		o := operation(method, path, id, summary, scope, codes...)
 		o.Customers = true
@@ -66,7 +66,7 @@ func (s *service) customerRoutes() []api.Route {
 		"Upload the standard input of a command, and then run it in a live replica", operator, wire.CodeNotFound, wire.CodeConflict,
 		wire.CodeUpgrade)
 	withInput.MaxBody = state.MaxExecInput
-	usage := op(http.MethodGet, "/v1/app-usage", "app-usage", "List what apps have used in a month, for bills", viewer)
+	usage := op(http.MethodGet, "/v1/app-usage", "app-usage", "List what apps have used in a month, for bills", fsm.ScopeViewer)
 	load := op(http.MethodPost, "/v1/apps/{name}/volume/load", "load-app-volume", "Begin to replace the files in the volume of an app",
 		operator, wire.CodeNotFound, wire.CodeConflict)
 	load.MaxBody = state.ArchiveLimit(state.MaxVolumeBytes)

@@ -39,7 +39,7 @@ type deleteInput struct {
 
 func routes(now func() time.Time, defaultFolder string) []api.Route {
 	return []api.Route{
-		api.Get(schedulePath, "backup-schedule", "Show the backup schedule, unless it is the default one", fsm.ScopeViewer,
+		api.Get(schedulePath, "backup-schedule", "Show the backup schedule, unless it is the default one", api.ScopeInfrastructure,
 			getSchedule, wire.CodeNotFound),
 		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: schedulePath, ID: "put-backup-schedule", Summary: "Create or replace the backup schedule",
@@ -55,7 +55,7 @@ func routes(now func() time.Time, defaultFolder string) []api.Route {
 			Summary: "Return to the default schedule, and keep all files",
 			Status:  http.StatusNoContent, Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision, wire.CodeUpgrade},
 		}, deleteSchedule),
-		api.Get(overview.BackupsPath, "backup-status", "Show the latest scheduled backup of each voter", fsm.ScopeViewer,
+		api.Get(overview.BackupsPath, "backup-status", "Show the latest scheduled backup of each voter", api.ScopeInfrastructure,
 			func(ctx context.Context, f api.Fleet, in *api.ReadInput) (*feature.Output[overview.BackupStatus], error) {
 				view, _, err := f.Read(ctx, *in)
 				if err != nil {

@@ -45,7 +45,8 @@ type debtorsInput struct {
 
 func admitRoutes() []api.Route {
 	return []api.Route{
-		api.Get(debtorsPath, "list-billing-debtors", "List the debtors that the hourly limit has stopped", fsm.ScopeViewer, listDebtors),
+		api.Get(debtorsPath, "list-billing-debtors", "List the debtors that the hourly limit has stopped", api.ScopeInfrastructure,
+			listDebtors),
 	}
 }
 

@@ -24,7 +24,7 @@ type limitInput struct {
 
 func routes() []api.Route {
 	return []api.Route{
-		api.Get(path, "billing-limit", "Show how many accounts a billing system may block within an hour", fsm.ScopeViewer,
+		api.Get(path, "billing-limit", "Show how many accounts a billing system may block within an hour", api.ScopeInfrastructure,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) {
 				return &output{Body: api.BillingRateOf(f.View())}, nil
 			}),

@@ -43,7 +43,7 @@ type rebindInput struct {
 
 func serviceRoutes() []api.Route {
 	return []api.Route{
-		api.Get(servicesPath, "list-billing-services", "List the services of billing systems, with their VMs", fsm.ScopeViewer,
+		api.Get(servicesPath, "list-billing-services", "List the services of billing systems, with their VMs", api.ScopeInfrastructure,
 			listServices),
 		api.Handle(api.Operation{
 			Method: http.MethodPost, Path: servicesPath + "/{id}/rebind", ID: "rebind-billing-service", Scope: fsm.ScopeOperator,

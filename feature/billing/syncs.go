@@ -42,7 +42,7 @@ type forgetInput struct {
 
 func syncRoutes() []api.Route {
 	return []api.Route{
-		api.Get(syncsPath, "list-billing-syncs", "List the syncs, with their last run and problems", fsm.ScopeViewer,
+		api.Get(syncsPath, "list-billing-syncs", "List the syncs, with their last run and problems", api.ScopeInfrastructure,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[billingSyncs], error) {
 				return &feature.Output[billingSyncs]{Body: billingSyncs{syncsOf(f.View())}}, nil
 			}),

@@ -22,7 +22,7 @@ const namedIncidents = 3
 func New() feature.Feature {
 	return feature.Feature{Name: "checklist", New: func(feature.Node) feature.Parts {
 		return feature.Parts{Routes: []api.Route{
-			api.Get(overview.ChecklistPath, "checklist", "Show the open incidents, and what the set-up lacks", fsm.ScopeViewer, get),
+			api.Get(overview.ChecklistPath, "checklist", "Show the open incidents, and what the set-up lacks", api.ScopeInfrastructure, get),
 		}}
 	}}
 }

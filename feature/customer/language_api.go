@@ -52,8 +52,8 @@ type loadLanguageInput struct {
 func languageRoutes() []api.Route {
 	const path = languagesPath + "/{tag}"
 	return []api.Route{
-		api.Get(languagesPath, "list-languages", "List the languages of the texts for customers", fsm.ScopeViewer, listLanguages),
-		api.Get(path, "export-language", "Export all texts of a language, with English for missing ones", fsm.ScopeViewer,
+		api.Get(languagesPath, "list-languages", "List the languages of the texts for customers", api.ScopeInfrastructure, listLanguages),
+		api.Get(path, "export-language", "Export all texts of a language, with English for missing ones", api.ScopeInfrastructure,
 			exportLanguage),
 		api.Handle(api.Operation{
 			Method: http.MethodPost, Path: path, ID: "load-language", Summary: "Load some or all texts of a language; its other texts stay",

@@ -27,7 +27,7 @@ const (
 
 func linkRoutes(now func() time.Time) []api.Route {
 	return []api.Route{
-		api.Get(sitePath, "customer-site", "Show the settings of the customer page; url is empty if there is none", fsm.ScopeViewer,
+		api.Get(sitePath, "customer-site", "Show the settings of the customer page; url is empty if there is none", api.ScopeInfrastructure,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[customers.Site], error) {
 				site, _ := customers.KindSite.Get(f.View(), customers.Fleet)
 				return &feature.Output[customers.Site]{Body: site}, nil
@@ -37,10 +37,13 @@ func linkRoutes(now func() time.Time) []api.Route {
 			Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},
 		}, putSite),
 		api.Handle(api.Operation{
-			Method: http.MethodPost, Path: "/v1/accounts/{id}/links", ID: "create-customer-link", Scope: fsm.ScopeOperator, Billing: true,
+			Method: http.MethodPost, Path: "/v1/accounts/{id}/links", ID: "create-customer-link", Scope: fsm.ScopeSupport, Billing: true,
 			Summary: "Make a signed URL of the page of an account", Codes: []wire.Code{wire.CodeConflict},
 		}, func(ctx context.Context, f api.Fleet, in *accountInput) (*feature.Output[customers.Link], error) {
 			link, err := linkFor(ctx, f, in.ID)
+			if err == nil {
+				err = f.CountCustomer(ctx, fsm.Target{Account: in.ID}) // the page has a button that can lift blocks
+			}
 			if err == nil {
 				err = f.Record(ctx, "")
 			}

@@ -31,6 +31,7 @@ type peerBlock struct {
 	EndsAt      time.Time   `json:"ends_at,omitzero"`
 	FormerOwner string      `json:"former_owner,omitempty" doc:"The account for which it was made, if the VM has left that without a person's confirmation"`
 	Applies     bool        `json:"applies" doc:"False if the block is on all VMs, and the VM is exempt or protected"`
+	BySupport   bool        `json:"by_support,omitempty" doc:"The role support has made it, and so may change and lift it"`
 	NotInForce  string      `json:"not_in_force,omitempty" hide:"quotes" doc:"Why the packets pass although the block applies"`
 
 	ReplacedOn []wire.Port `json:"replaced_on,omitempty" nullable:"false" doc:"Of an account's filter: the ports for which the VM's own filters say who is allowed"`
@@ -48,7 +49,7 @@ func detail(ctx context.Context, f api.Fleet, vm *fsm.VM) *peerBlocks {
 	for _, b := range blocks {
 		one := peerBlock{Block: b.ID, Target: api.WireTarget(b.Target), Reason: b.Reason, EndsAt: b.EndsAt, Applies: !view.SparedFrom(b, vm)}
 		one.Effect, one.What = api.EffectOf(b)
-		one.FormerOwner = vm.FormerOwnerOf(b)
+		one.FormerOwner, one.BySupport = vm.FormerOwnerOf(b), b.BySupport
 		one.ReplacedOn, one.AddsUpWith = api.WirePorts(api.ReplacedPorts(view, b, vm)), addsUpWith(view, b)
 		switch p, passive := view.Passive(vm.Node); {
 		case b.State == fsm.BlockPending:

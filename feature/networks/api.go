@@ -36,7 +36,7 @@ type output = feature.Output[networks]
 
 func routes() []api.Route {
 	return []api.Route{
-		api.Get("/v1/networks", "list-networks", "List the private and the shared networks", fsm.ScopeViewer,
+		api.Get("/v1/networks", "list-networks", "List the private and the shared networks", api.ScopeInfrastructure,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) { return list(f.View()), nil }),
 		api.Handle(api.Operation{
 			Method: http.MethodPost, Path: "/v1/networks", ID: "set-network", Scope: fsm.ScopeAdmin,

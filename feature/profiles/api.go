@@ -28,7 +28,7 @@ func routes() []api.Route {
 			Summary: "Look up the names of accounts",
 		}, listNames),
 		api.Get("/v1/accounts/{id}/profile", "get-account-profile", "Show an account's contact data, which may be empty",
-			fsm.ScopeOperator, getProfile),
+			fsm.ScopeSupport, getProfile),
 		api.Handle(api.Operation{
 			Method: http.MethodPost, Path: profilesPath, ID: "set-account-profiles", Scope: fsm.ScopeOperator, Billing: true,
 			Summary: "Set the name, e-mail address and language of accounts", Secret: true, NoSideEffects: true,

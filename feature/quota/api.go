@@ -43,12 +43,14 @@ func (a *handlers) routes() []api.Route {
 		}
 		return o
 	}
+	extend := on(http.MethodPost, "/{id}/additions", "add-traffic", "Add traffic to the present period of a quota")
+	extend.Scope = fsm.ScopeSupport
 	return []api.Route{
 		api.Handle(on(http.MethodGet, "", "list-quotas", "List the traffic quotas, with what is used of them"), a.list),
 		api.Handle(on(http.MethodGet, "/{id}", "get-quota", "Show a traffic quota and its present period"), a.get),
 		api.Handle(on(http.MethodPut, "/{id}", "put-quota", "Set the traffic quota of a VM or an account; what is used stays"), a.put),
 		api.Handle(on(http.MethodDelete, "/{id}", "delete-quota", "Remove a traffic quota, and the block that it has made"), a.remove),
-		api.Handle(on(http.MethodPost, "/{id}/additions", "add-traffic", "Add traffic to the present period of a quota"), a.add),
+		api.Handle(extend, a.add),
 		api.Handle(on(http.MethodPost, "/{id}/reset", "reset-quota", "Begin a new period of a quota now"), a.reset),
 		api.Handle(on(http.MethodGet, "/{id}/periods", "quota-periods", "Show the last 13 periods of a quota, by day"), a.periods),
 		api.Handle(on(http.MethodGet, "/{id}/periods.csv", "quota-periods-csv", "Get the last 13 periods of a quota as CSV"), a.periodsCSV),

@@ -48,7 +48,7 @@ func New() feature.Feature {
 	return feature.Feature{Name: "recipes", New: func(feature.Node) feature.Parts {
 		return feature.Parts{Routes: []api.Route{
 			api.Get(
-				"/v1/recipes", "list-recipes", "List the recipes that users have added to the block dialog", fsm.ScopeViewer, list,
+				"/v1/recipes", "list-recipes", "List the recipes that users have added to the block dialog", api.ScopeInfrastructure, list,
 			),
 			api.Put("/v1/recipes/{id}", "put-recipe", "Create or replace a recipe", fsm.ScopeOperator, kindRecipe.Name(), check),
 			api.Handle(api.Operation{

@@ -27,7 +27,7 @@ func New() feature.Feature {
 		parts := feature.Parts{
 			Answers: map[string]fsm.Answerer{topic: answer},
 			Routes: []api.Route{api.Get("/v1/record", "record",
-				"Show whether nodes reach the database of the record, and what waits for it", fsm.ScopeViewer, show, wire.CodeNotFound)},
+				"Show whether nodes reach the database of the record, and what waits for it", api.ScopeInfrastructure, show, wire.CodeNotFound)},
 		}
 		r.register(n.Metrics)
 		if cfg.Address == "" {

@@ -49,7 +49,7 @@ func (d *desk) routes() []api.Route {
 			d.closeCase),
 		api.Get("/v1/incidents/{id}/urls", "get-case-urls", "List the URLs that the customer is shown once a case is confirmed",
 			fsm.ScopeOperator, showURLs, wire.CodeNotFound),
-		api.Get(settingsPath, "report-settings", "Show how long reports are kept, and when their cases are closed", fsm.ScopeViewer,
+		api.Get(settingsPath, "report-settings", "Show how long reports are kept, and when their cases are closed", api.ScopeInfrastructure,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[reportSettings], error) {
 				return &feature.Output[reportSettings]{Body: settingsOf(f.View())}, nil
 			}),

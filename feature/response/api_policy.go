@@ -28,7 +28,7 @@ func (w policyWriter) routes() []api.Route {
 		api.Handle(api.Operation{
 			Method: http.MethodPost, Path: "/v1/policies/{id}/preview", ID: "preview-policy", NoSideEffects: true,
 			Summary: "Say what a policy would have done in the last days, and change nothing",
-			Scope:   fsm.ScopeViewer, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous},
+			Scope:   api.ScopeInfrastructure, Codes: []wire.Code{wire.CodeNotFound, wire.CodeAmbiguous},
 		}, w.preview),
 	}
 }

@@ -20,7 +20,7 @@ import (
 func startRoutes() []api.Route {
 	return []api.Route{
 		api.Handle(api.Operation{
-			Method: http.MethodGet, Path: "/v1/answers/{id}/suggestion", ID: "get-suggested-answer", Scope: fsm.ScopeViewer,
+			Method: http.MethodGet, Path: "/v1/answers/{id}/suggestion", ID: "get-suggested-answer", Scope: api.ScopeInfrastructure,
 			Summary: "Show the response that would be started for an incident, or the one that acts already",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeUpgrade},
 		}, func(_ context.Context, f api.Fleet, in *suggestionInput) (*feature.Output[ListedAnswer], error) {

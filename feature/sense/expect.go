@@ -49,7 +49,7 @@ type expectInput struct {
 
 func expectRoute() api.Route {
 	return api.Handle(api.Operation{
-		Method: http.MethodPost, Path: "/v1/incidents/{id}/expect", ID: "expect-incident", Scope: fsm.ScopeOperator,
+		Method: http.MethodPost, Path: "/v1/incidents/{id}/expect", ID: "expect-incident", Scope: fsm.ScopeSupport,
 		Summary: "Mark an incident as expected: end it, lift its response's blocks, and exempt the VM from this kind up to a rate",
 		Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeUpgrade},
 	}, expect)

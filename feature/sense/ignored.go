@@ -47,7 +47,7 @@ func ignoredDestinations(view *fsm.View) map[string][]detect.Expected {
 
 func ignoredRoutes() []api.Route {
 	return []api.Route{
-		api.Get(ignoredPath, "list-ignored-destinations", "List the destinations that detectors ignore for all VMs", fsm.ScopeViewer,
+		api.Get(ignoredPath, "list-ignored-destinations", "List the destinations that detectors ignore for all VMs", api.ScopeInfrastructure,
 			listIgnored),
 		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: ignoredPath + "/{id}", ID: "put-ignored-destination", Scope: fsm.ScopeAdmin,

@@ -8,7 +8,6 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
-	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/util/console"
@@ -31,7 +30,7 @@ type thresholdOverrides struct {
 }
 
 func overridesRoute() api.Route {
-	return api.Get(overridesPath, "list-threshold-overrides", "List all thresholds that were set", fsm.ScopeViewer, listOverrides)
+	return api.Get(overridesPath, "list-threshold-overrides", "List all thresholds that were set", api.ScopeInfrastructure, listOverrides)
 }
 
 func listOverrides(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[thresholdOverrides], error) {

@@ -67,7 +67,7 @@ func New() feature.Feature {
 				Look:   s.Problem,
 			}},
 			Routes: []api.Route{
-				api.Get("/v1/cores", "cores", "Show which cores process the packets of NICs", fsm.ScopeViewer, ask, wire.CodeNotFound),
+				api.Get("/v1/cores", "cores", "Show which cores process the packets of NICs", api.ScopeInfrastructure, ask, wire.CodeNotFound),
 			},
 		}
 	}}

@@ -112,7 +112,7 @@ func (w *worker) show(view *fsm.View) *output {
 
 func (w *worker) routes() []api.Route {
 	return []api.Route{
-		api.Get("/v1/successors", "list-successors", "List VMs that have replaced others", fsm.ScopeViewer,
+		api.Get("/v1/successors", "list-successors", "List VMs that have replaced others", api.ScopeInfrastructure,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) { return w.show(f.View()), nil }),
 		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: "/v1/successors", ID: "put-successors", Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},

@@ -24,7 +24,7 @@ func show(v *fsm.View) *output {
 
 func routes() []api.Route {
 	return []api.Route{
-		api.Get("/v1/upgrade", "upgrade", "Show how far an upgrade of the fleet is", fsm.ScopeViewer,
+		api.Get("/v1/upgrade", "upgrade", "Show how far an upgrade of the fleet is", api.ScopeInfrastructure,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*output, error) {
 				return show(f.View()), nil
 			}),

@@ -34,7 +34,7 @@ type output = feature.Output[Upstream]
 
 func routes() []api.Route {
 	return []api.Route{
-		api.Get("/v1/upstream", "upstream", "Say which routes were sent to routers outside of the fleet", fsm.ScopeViewer,
+		api.Get("/v1/upstream", "upstream", "Say which routes were sent to routers outside of the fleet", api.ScopeInfrastructure,
 			func(ctx context.Context, f api.Fleet, _ *struct{}) (*output, error) { return show(ctx, f) }),
 		api.Handle(api.Operation{
 			Method: http.MethodPut, Path: "/v1/upstream", ID: "put-upstream", Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeUpgrade},

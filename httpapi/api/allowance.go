@@ -30,7 +30,7 @@ const (
 	vmsForOperators, addressesForOperators = 200_000, 1_000_000
 )
 
-// allowanceOf returns the most that a caller with the scope billing or operator may store of a sort; see fsm.Usage.
+// allowanceOf returns the most that a caller with the scope billing, support or operator may store of a sort; see fsm.Usage.
 func allowanceOf(scope fsm.Scope, sort string) fsm.Usage {
 	switch sort {
 	case fsm.UsageBlocks:
@@ -62,7 +62,7 @@ type usageKey struct{ sort, actor string }
 
 // newAllowance returns nil for a caller without one. The scopes that are left can store nothing, or have limits of their own.
 func newAllowance(c *Caller, v *fsm.View, latest func() *fsm.View) *allowance {
-	if c.Scope != fsm.ScopeBilling && c.Scope != fsm.ScopeOperator {
+	if c.Scope != fsm.ScopeBilling && c.Scope != fsm.ScopeOperator && c.Scope != fsm.ScopeSupport {
 		return nil
 	}
 	return &allowance{

@@ -43,7 +43,8 @@ func NotBillable(c *Caller, needed fsm.Scope, location string, value any) *wire.
 }
 
 // Permit returns why the caller may not do an op, nil if it may. find looks up a block. Reason and target of a block never change, and its
-// id is never reused, so the result is still right when the op is applied.
+// id is never reused, so the result is still right when the op is applied. It refuses every op of the scope support, for which
+// only Shared.PermitWrite has the state that it takes to decide.
 func Permit(c *Caller, op fsm.Op, find func(id string) (*fsm.Block, error)) error {
 	switch {
 	case Allows(c.Scope, fsm.ScopeOperator): // authorize has checked the scope of the route

@@ -94,7 +94,7 @@ func AddOp(c *Caller, b *wire.BlockRequest) (op fsm.AddBlock, p *wire.Problem) {
 	op = fsm.AddBlock{
 		Terms:  fsm.Terms{Kind: fsm.Kind(b.Kind), Direction: fsm.Direction(b.Direction), PublicOnly: b.PublicOnly, NewOnly: b.NewOnly},
 		Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote, StartsAt: b.StartsAt, EndsAt: b.EndsAt, Force: b.Force,
-		WhileHeld: b.WhileHeld, MailCustomer: b.MailCustomer,
+		WhileHeld: b.WhileHeld, MailCustomer: b.MailCustomer, BySupport: c != nil && c.Scope == fsm.ScopeSupport,
 	}
 	if op.Target, p = ParseBlockTarget("body.target", b.Target); p != nil {
 		return op, p

@@ -60,7 +60,7 @@ func WireBlock(v *fsm.View, b *fsm.Block) wire.Block {
 	out := wire.Block{
 		ID: b.ID, Reason: b.Reason, Note: b.Note, PublicNote: b.PublicNote, MailCustomer: b.MailCustomer, Actor: b.Actor,
 		Target: WireTarget(b.Target), Paused: b.Paused(), GraceUntil: b.GraceUntil(), Forced: b.Forced,
-		Shape: wire.Shape(b.Shape()), Protects: b.Protects(), EndsOnResale: b.EndsOnResale,
+		Shape: wire.Shape(b.Shape()), Protects: b.Protects(), EndsOnResale: b.EndsOnResale, BySupport: b.BySupport,
 		Terms: WireTerms(b.Terms), State: string(b.State), Index: b.Index, Revision: b.Revision,
 		CreatedAt: b.CreatedAt, StartsAt: b.StartsAt, EndsAt: b.EndsAt, ConfirmBy: b.ConfirmBy,
 		StartedAt: b.StartedAt, LiftedAt: b.LiftedAt, LiftedBy: b.LiftedBy, Holder: wireHolder(b.Holder), UnblockNote: b.UnblockNote,

@@ -37,7 +37,9 @@ func (rt Route) describe(op *huma.Operation, schemas huma.Registry) {
 	switch {
 	case op.Method != http.MethodGet:
 		codes = append(codes, wire.CodeKeyUsed, wire.CodeNoQuorum, wire.CodeUnknownOutcome)
-	case rt.o.Scope == fsm.ScopeViewer && !rt.stream: // the caller can demand an answer with all earlier writes, which needs a quorum
+	case rt.stream:
+	case rt.o.Scope == fsm.ScopeViewer, rt.o.Scope == ScopeInfrastructure:
+		// The caller can demand an answer with all earlier writes, which needs a quorum.
 		codes = append(codes, wire.CodeNoQuorum)
 	}
 	if op.Method == http.MethodPost || op.Method == http.MethodPut || op.Method == http.MethodPatch {

@@ -21,7 +21,7 @@ const hiddenQuotes = "quotes"
 
 // Restricted reports whether documents have hidden fields for the scope.
 func Restricted(scope fsm.Scope) bool {
-	return !Allows(scope, fsm.ScopeOperator) && !Allows(scope, fsm.ScopeAuditor)
+	return !Allows(scope, fsm.ScopeSupport) && !Allows(scope, fsm.ScopeAuditor)
 }
 
 // hides reports whether a tag hides its field from callers with a restricted scope. Tags only name the scopes viewer and billing. Any other

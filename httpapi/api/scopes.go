@@ -19,6 +19,10 @@ const ScopeAny fsm.Scope = "any"
 // ScopeLocal marks a route that only root on the node itself may call, by the Unix socket. No token allows it.
 const ScopeLocal fsm.Scope = "local"
 
+// ScopeInfrastructure marks a route that reads what no ticket needs, such as settings, backups and apps. It admits the same callers as
+// fsm.ScopeViewer, except those with fsm.ScopeSupport.
+const ScopeInfrastructure fsm.Scope = "infrastructure"
+
 // Allows reports whether the granted scope covers the needed one.
 func Allows(granted, needed fsm.Scope) bool {
 	switch needed {
@@ -26,9 +30,12 @@ func Allows(granted, needed fsm.Scope) bool {
 		return true
 	case ScopeAny:
 		return slices.Contains(fsm.Scopes(), granted)
-	case fsm.ScopeMetrics, fsm.ScopeViewer:
-		return granted == fsm.ScopeAdmin || granted == fsm.ScopeOperator || granted == fsm.ScopeAuditor || granted == fsm.ScopeViewer ||
-			granted == needed
+	case ScopeInfrastructure:
+		return granted == fsm.ScopeAdmin || granted == fsm.ScopeOperator || granted == fsm.ScopeAuditor || granted == fsm.ScopeViewer
+	case fsm.ScopeViewer:
+		return Allows(granted, ScopeInfrastructure) || granted == fsm.ScopeSupport
+	case fsm.ScopeMetrics:
+		return Allows(granted, ScopeInfrastructure) || granted == needed
 	case fsm.ScopeAuditor:
 		return granted == fsm.ScopeAdmin || granted == fsm.ScopeAuditor
 	case fsm.ScopeOperator, fsm.ScopeSupport, fsm.ScopeReporter, fsm.ScopeBlocker:
@@ -41,7 +48,7 @@ func Allows(granted, needed fsm.Scope) bool {
 }
 
 // ReadsEmail reports whether the caller may read the e-mail addresses of accounts. Others can't search by them, or they could guess them.
-func ReadsEmail(ctx context.Context) bool { return Allows(CallerOf(ctx).Scope, fsm.ScopeOperator) }
+func ReadsEmail(ctx context.Context) bool { return Allows(CallerOf(ctx).Scope, fsm.ScopeSupport) }
 
 // admits reports whether callers with this scope may use a route.
 func (rt *Route) admits(granted fsm.Scope) bool {

@@ -32,7 +32,7 @@ func rolesThat(check func(fsm.Scope) bool) string {
 }
 
 func TestWhichRolesPassEachCheck(t *testing.T) {
-	const readers, restricted = "admin auditor operator viewer", "billing blocker metrics none reporter viewer"
+	const readers, restricted = "admin auditor operator support viewer", "billing blocker metrics none reporter viewer"
 	reads := func(target fsm.Target, reason string) func(fsm.Scope) bool {
 		return func(s fsm.Scope) bool { return MayRead(s, &fsm.Block{Target: target, Reason: reason}) }
 	}
@@ -40,13 +40,16 @@ func TestWhichRolesPassEachCheck(t *testing.T) {
 		return func(s fsm.Scope) bool { return Restricted(s) && hides(tag, s) }
 	}
 	admits := func(rt Route) func(fsm.Scope) bool { return rt.admits }
-	const withBilling = "admin auditor billing operator viewer"
+	const withBilling = "admin auditor billing operator support viewer"
+	const helpDesk = "admin operator support"
 	for name, c := range map[string]struct {
 		check func(fsm.Scope) bool
 		want  string
 	}{
 		"admin":                   {Covering(fsm.ScopeAdmin), "admin"},
 		"operator":                {Covering(fsm.ScopeOperator), "admin operator"},
+		"support":                 {Covering(fsm.ScopeSupport), helpDesk},
+		"infrastructure":          {Covering(ScopeInfrastructure), "admin auditor operator viewer"},
 		"auditor":                 {Covering(fsm.ScopeAuditor), "admin auditor"},
 		"viewer":                  {Covering(fsm.ScopeViewer), readers},
 		"metrics":                 {Covering(fsm.ScopeMetrics), "admin auditor metrics operator viewer"},
@@ -65,7 +68,7 @@ func TestWhichRolesPassEachCheck(t *testing.T) {
 		"hidden from both":        {hidden("viewer,billing"), restricted},
 		"hidden from viewers":     {hidden("viewer"), "blocker metrics none reporter viewer"},
 		"hidden from billing":     {hidden("billing"), "billing blocker metrics none reporter"},
-		"reads e-mail addresses":  {func(s fsm.Scope) bool { return ReadsEmail(WithCaller(t.Context(), &Caller{Scope: s})) }, "admin operator"},
+		"reads e-mail addresses":  {func(s fsm.Scope) bool { return ReadsEmail(WithCaller(t.Context(), &Caller{Scope: s})) }, helpDesk},
 		"a feature needs a scope": {func(s fsm.Scope) bool { return needs(t, s, fsm.ScopeAuditor) == nil }, "admin auditor"},
 	} {
 		if got := rolesThat(c.check); got != c.want {

@@ -20,7 +20,7 @@ func (s *Shared) Propose(ctx context.Context, in WriteInput, op fsm.Op, fields F
 // ProposeWithLazyFields works like Propose, but calls fields only for a refusal or a dry run. The fields tell an error message where in
 // the request a value came from. Building them for each request would slow down frequent requests, such as those for new blocks.
 func (s *Shared) ProposeWithLazyFields(ctx context.Context, in WriteInput, op fsm.Op, fields func() Fields) (fsm.Result, error) {
-	if err := Permit(CallerOf(ctx), op, s.Finder(ctx)); err != nil {
+	if err := s.PermitWrite(ctx, in, op); err != nil {
 		return fsm.Result{}, err
 	}
 	if in.DryRun {
@@ -30,6 +30,9 @@ func (s *Shared) ProposeWithLazyFields(ctx context.Context, in WriteInput, op fs
 	// A retry of a committed request is not refused here, because its change is already made. Commit returns the stored result for it.
 	if p := mistakes.Refusal(op, in.force, fields); p != nil && !s.Fleet().Answered(ctx, in.Key) {
 		return fsm.Result{}, p
+	}
+	if err := s.countChange(ctx, op); err != nil {
+		return fsm.Result{}, err
 	}
 	res, err := s.Commit(ctx, in.Key, op)
 	if err != nil {

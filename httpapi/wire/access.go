@@ -5,7 +5,7 @@ import "time"
 // Token is an API token. Its text is shown once, when it is created.
 type Token struct {
 	Name      string    `json:"name" example:"billing"`
-	Scope     string    `json:"scope" enum:"admin,operator,billing,auditor,viewer,metrics,reporter,blocker"`
+	Scope     string    `json:"scope" enum:"admin,operator,support,billing,auditor,viewer,metrics,reporter,blocker"`
 	ExpiresAt time.Time `json:"expires_at,omitzero"`
 	Expired   bool      `json:"expired,omitempty"`
 	CreatedAt time.Time `json:"created_at"`
@@ -46,7 +46,7 @@ type NewToken struct {
 // TokenRequest asks for a token.
 type TokenRequest struct {
 	Name      string    `json:"name" maxLength:"64" example:"billing" doc:"Appears as actor token:NAME"`
-	Scope     string    `json:"scope" enum:"admin,operator,billing,auditor,viewer,metrics,reporter,blocker"`
+	Scope     string    `json:"scope" enum:"admin,operator,support,billing,auditor,viewer,metrics,reporter,blocker"`
 	ExpiresAt time.Time `json:"expires_at,omitzero" doc:"When it ends; without it, never"`
 	From      []string  `json:"from,omitempty" minItems:"1" maxItems:"32" nullable:"false" doc:"Addresses and networks that it may be used from; without them, from anywhere" example:"203.0.113.0/24"`
 }
@@ -54,7 +54,7 @@ type TokenRequest struct {
 // User may log in with a password.
 type User struct {
 	Name      string    `json:"name" example:"ann"`
-	Scope     string    `json:"scope" enum:"admin,operator,billing,auditor,viewer,metrics"`
+	Scope     string    `json:"scope" enum:"admin,operator,support,billing,auditor,viewer,metrics"`
 	CreatedAt time.Time `json:"created_at"`
 	Actor     string    `json:"actor" doc:"Who changed it last"`
 	Revision  uint64    `json:"revision"`
@@ -71,7 +71,7 @@ type User struct {
 
 // UserRequest creates or changes a user. A change ends all sessions of the user.
 type UserRequest struct {
-	Scope    string `json:"scope,omitempty" enum:"admin,operator,billing,auditor,viewer,metrics" doc:"Without it, the role stays; a new user needs one"`
+	Scope    string `json:"scope,omitempty" enum:"admin,operator,support,billing,auditor,viewer,metrics" doc:"Without it, the role stays; a new user needs one"`
 	Password string `json:"password,omitempty" maxLength:"1024" doc:"Without it, the password stays; a new user needs one. At least 12 characters"`
 
 	ChangePassword bool `json:"change_password,omitempty" doc:"The user must choose another password before anything else"`
@@ -118,7 +118,7 @@ type RecoveryCodes struct {
 type Session struct {
 	ID        string    `json:"id"`
 	User      string    `json:"user" doc:"The name of a user; after a login by the identity provider, oidc: and the subject"`
-	Scope     string    `json:"scope" enum:"admin,operator,billing,auditor,viewer,metrics"`
+	Scope     string    `json:"scope" enum:"admin,operator,support,billing,auditor,viewer,metrics"`
 	From      string    `json:"from" doc:"Where the login came from"`
 	CreatedAt time.Time `json:"created_at"`
 	LastUsed  time.Time `json:"last_used" doc:"Exact to a few minutes"`
@@ -134,7 +134,7 @@ type Session struct {
 // Whoami describes the caller, as the server has authenticated it.
 type Whoami struct {
 	Actor      string    `json:"actor" example:"user:ann"`
-	Scope      string    `json:"scope" enum:"admin,operator,billing,auditor,viewer,metrics,reporter,blocker"`
+	Scope      string    `json:"scope" enum:"admin,operator,support,billing,auditor,viewer,metrics,reporter,blocker"`
 	Session    *Session  `json:"session,omitempty" doc:"Of a caller that logged in"`
 	Setup      string    `json:"setup,omitempty" enum:"password,codes" doc:"What the user must do before anything else: choose another password, or set up one-time codes"`
 	CodesSince time.Time `json:"codes_since,omitzero" doc:"Since when the user logs in with one-time codes; absent if without"`

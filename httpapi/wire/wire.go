@@ -101,6 +101,7 @@ type Block struct {
 	// EndsOnResale takes the place of Holder for an address that only billing knows.
 	EndsOnResale bool      `json:"ends_on_resale,omitempty" doc:"It ends when billing reports that its address was sold to another client"`
 	OverriddenAt time.Time `json:"overridden_at,omitzero" doc:"When its grace period or its exceptions last changed, or an unblock was undone"`
+	BySupport    bool      `json:"by_support,omitempty" doc:"A filter that the role support has made, and so may change and lift"`
 	// Advice is only in answers to writes.
 	Advice []Advice `json:"advice,omitempty" nullable:"false" doc:"In responses to writes: what a filter, or a block of ports, does and the caller may not expect"`
 	// These five are only in answers to writes.

@@ -20,8 +20,8 @@ var standardTerms = map[string]string{
 	`password guessing`:                     "brute force",
 	`spread floods?`:                        "carpet bombing",
 	`sums`:                                  "totals",
-	`scopes? (admin|operator|billing|auditor|viewer|metrics|reporter|blocker)`: "role",
-	`(certificate|token)s? (has |have )?(ends|ended)`:                          "expires",
+	`scopes? (admin|operator|support|billing|auditor|viewer|metrics|reporter|blocker)`: "role",
+	`(certificate|token)s? (has |have )?(ends|ended)`:                                  "expires",
 
 	`mass mailings?|массов\pL+ рассылк\pL+`: "spam",
 	`floods? of fragments`:                  "fragment flood",

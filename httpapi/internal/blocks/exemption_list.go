@@ -170,7 +170,7 @@ func addressesOf(v *fsm.View, subject fsm.Target) (all []netip.Prefix) {
 // describeExemption converts an exemption, and says which open blocks it affects.
 func describeExemption(v *fsm.View, e *fsm.Exemption) wire.Exemption {
 	out, unlimited := api.ExemptionOf(v, e), *e
-	unlimited.Excluded, unlimited.NewBlocksOnly = nil, false
+	unlimited.Excluded, unlimited.NewBlocksOnly, unlimited.From.ExceptLegal = nil, false, false
 	unlimited.PassesFilters = e.Subject.Prefix.IsValid() // so that an older exemption names the filters that it does not pass
 	for _, b := range v.BlocksReaching(e.Subject) {
 		if !unlimited.AppliesTo(b) || e.NewBlocksOnly && b.State != fsm.BlockActive {

@@ -34,6 +34,7 @@ func grantOp(c *api.Caller, v *fsm.View, r *wire.ExemptionRequest) (op fsm.Grant
 	if op.From, p = causeIn(v, r); p != nil {
 		return op, p
 	}
+	op.From.ExceptLegal = c.Scope == fsm.ScopeSupport && op.From.On.AllVMs
 	op.Duration, p = exemptionLength(&r.ExemptionChange)
 	return op, p
 }

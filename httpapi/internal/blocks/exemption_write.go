@@ -21,7 +21,7 @@ func (s *Resource) exemptionRoutes() []api.Route {
 			Summary: "List who is exempt from what: grace periods, exceptions, allowed addresses and protected VMs; billing sees its own",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeVMNotFound, wire.CodeAmbiguous}},
 			s.listExemptions, api.BillingInPart),
-		api.NewRoute(api.Operation{Method: http.MethodPost, Path: path, ID: "add-exemption", Scope: fsm.ScopeOperator,
+		api.NewRoute(api.Operation{Method: http.MethodPost, Path: path, ID: "add-exemption", Scope: fsm.ScopeSupport,
 			Summary: "Exempt a VM, an account or an address from present and future blocks for one cause",
 			Status:  http.StatusCreated, Codes: []wire.Code{wire.CodeVMNotFound, wire.CodeAmbiguous, wire.CodeConflict, wire.CodeTooWide}},
 			s.addExemption),

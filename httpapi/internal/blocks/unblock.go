@@ -12,18 +12,19 @@ import (
 )
 
 func (s *Resource) unblockRoutes() []api.Route {
-	operation := func(verb, summary string, codes ...wire.Code) api.Operation {
+	operation := func(verb string, scope fsm.Scope, summary string, codes ...wire.Code) api.Operation {
 		return api.Operation{
-			Method: http.MethodPost, Path: "/v1/blocks/{id}/" + verb, ID: verb + "-block", Scope: fsm.ScopeOperator, Summary: summary,
+			Method: http.MethodPost, Path: "/v1/blocks/{id}/" + verb, ID: verb + "-block", Scope: scope, Summary: summary,
 			Codes: append(codes, wire.CodeNotFound, wire.CodeConflict, wire.CodeRevision, wire.CodeDoNotBlock),
 		}
 	}
 	return []api.Route{
-		api.NewRoute(operation("unblock", "Unblock now, at a time or for a while: the whole target, or only one VM or address",
+		api.NewRoute(operation("unblock", fsm.ScopeSupport,
+			"Unblock now, at a time or for a while: the whole target, or only one VM or address",
 			wire.CodeVMNotFound, wire.CodeAmbiguous), s.unblock, api.BillingInPart),
-		api.NewRoute(operation("undo", "Take back your unblock within 15 minutes; the block keeps its id and its author",
+		api.NewRoute(operation("undo", fsm.ScopeSupport, "Take back your unblock within 15 minutes; the block keeps its id and its author",
 			wire.CodeGuardConflict, wire.CodeTooMany), s.undo, api.BillingInPart),
-		api.NewRoute(operation("resume", "End a grace period or an exception early",
+		api.NewRoute(operation("resume", fsm.ScopeOperator, "End a grace period or an exception early",
 			wire.CodeVMNotFound, wire.CodeAmbiguous, wire.CodeTooMany), s.resume),
 	}
 }
@@ -68,6 +69,9 @@ func (s *Resource) unblock(ctx context.Context, in *unblockInput) (*blockOutput,
 		"note": api.At("body.note", nil),
 	}
 	if in.DryRun {
+		if err := s.PermitWrite(ctx, in.WriteInput, u.Unblock); err != nil {
+			return nil, err
+		}
 		return nil, s.previewUnblock(ctx, v, &u, fields)
 	}
 	res, err := s.Propose(ctx, in.WriteInput, u.Unblock, fields)

@@ -30,7 +30,7 @@ func (s *Resource) Routes() []api.Route {
 			Summary: "Show a node",
 			Codes:   []wire.Code{wire.CodeNotFound}},
 			s.getNode),
-		api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/settings", ID: "get-settings", Scope: fsm.ScopeViewer,
+		api.NewRoute(api.Operation{Method: http.MethodGet, Path: "/v1/settings", ID: "get-settings", Scope: api.ScopeInfrastructure,
 			Summary: "Show the fleet's settings"},
 			s.getSettings),
 		api.NewRoute(api.Operation{Method: http.MethodPut, Path: "/v1/settings", ID: "put-settings", Scope: fsm.ScopeAdmin,

@@ -62,7 +62,7 @@ const firstToken = "init"
 // TokenCreateCmd creates a token. Only the secret goes to standard output, so that it can be written to a file without being shown.
 type TokenCreateCmd struct {
 	Name      string   `arg:"" help:"Name: what the token does appears in the audit log as token:NAME."`
-	Role      string   `required:"" sets:"scope" enum:"admin,operator,billing,auditor,viewer,metrics,reporter,blocker" help:"What it may do: admin, operator, billing, auditor, viewer, metrics, reporter or blocker."`
+	Role      string   `required:"" sets:"scope" enum:"admin,operator,support,billing,auditor,viewer,metrics,reporter,blocker" help:"What it may do: admin, operator, support, billing, auditor, viewer, metrics, reporter or blocker."`
 	From      []string `placeholder:"NETWORK" help:"Addresses and networks that it may be used from, like 203.0.113.0/24; without it, from anywhere."`
 	Expires   *expiry  `sets:"expires_at" placeholder:"TIME" help:"When it expires: +90d from now, a time like 2026-01-31T08:00:00+01:00, or never. Without it, after a year, but never for the role billing."`
 	IfMissing bool     `help:"If a valid token has this name, role and --from, say so and exit with 0; no secret is printed."`

@@ -91,7 +91,7 @@ func (f *PasswordFlags) ask(g *cli.Globals, user string) (string, error) {
 // UserAddCmd creates a user.
 type UserAddCmd struct {
 	Name string `arg:"" help:"Name: what the user does appears in the audit log as user:NAME."`
-	Role string `required:"" sets:"scope" enum:"admin,operator,billing,auditor,viewer,metrics" help:"What the user may do: admin, operator, billing, auditor, viewer or metrics."`
+	Role string `required:"" sets:"scope" enum:"admin,operator,support,billing,auditor,viewer,metrics" help:"What the user may do: admin, operator, support, billing, auditor, viewer or metrics."`
 	PasswordFlags
 	IfMissing bool `help:"If the user exists with this role, say so and exit with 0; the password stays."`
 }
@@ -137,7 +137,7 @@ func (c *UserPasswdCmd) Run(ctx context.Context, g *cli.Globals, api *client.Cli
 // UserRoleCmd sets a scope.
 type UserRoleCmd struct {
 	Name string `arg:"" help:"Name, as user ls shows it."`
-	Role string `arg:"" sets:"scope" enum:"admin,operator,billing,auditor,viewer,metrics" help:"What the user may do: admin, operator, billing, auditor, viewer or metrics."`
+	Role string `arg:"" sets:"scope" enum:"admin,operator,support,billing,auditor,viewer,metrics" help:"What the user may do: admin, operator, support, billing, auditor, viewer or metrics."`
 }
 
 // Run implements the command.

@@ -41,7 +41,7 @@ func Routes(n feature.Node) []api.Route {
 		}, func(ctx context.Context, f api.Fleet, in *moveInput) (*moveOutput, error) {
 			return postMove(ctx, f, in, n.Now().UTC())
 		}),
-		api.Get("/v1/vms/{id}/move", "show-move", "Show the last move of a VM by Palisade", fsm.ScopeViewer,
+		api.Get("/v1/vms/{id}/move", "show-move", "Show the last move of a VM by Palisade", api.ScopeInfrastructure,
 			func(_ context.Context, f api.Fleet, in *struct {
 				ID string `path:"id" maxLength:"255"`
 			}) (*moveOutput, error) {
