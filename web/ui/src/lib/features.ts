@@ -3,12 +3,12 @@
 import type { Component } from 'svelte';
 import type { Lang } from './languages';
 import type { IconName } from './icons';
-import type { Scope } from './types';
+import type { PageScope } from './types';
 
 export interface Feature {
   icon: IconName;
   /** The scope that a user needs to see it in the menu. */
-  scope: Scope;
+  scope: PageScope;
   /** The entry of the menu after which it comes: a page of pages.ts, or another feature. */
   after: string;
   /** The page whose entry of the menu it shares. The menu has at most ten entries. */

@@ -558,6 +558,7 @@ export interface components {
         Block: {
             actor: string;
             advice?: components["schemas"]["Advice"][];
+            by_support?: boolean;
             confirm_by?: string;
             counters?: components["schemas"]["Counters"];
             covered_by?: string[];
@@ -2297,7 +2298,7 @@ export interface components {
             rotated_at?: string;
             rotated_by?: string;
             /** @enum {string} */
-            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics" | "reporter" | "blocker";
+            scope: "admin" | "operator" | "support" | "billing" | "auditor" | "viewer" | "metrics" | "reporter" | "blocker";
             secret: string;
             unconfirmed?: boolean;
         };
@@ -2623,6 +2624,7 @@ export interface components {
             adds_up_with?: string[];
             applies: boolean;
             block: string;
+            by_support?: boolean;
             effect: components["schemas"]["Effect"];
             ends_at?: string;
             former_owner?: string;
@@ -3043,7 +3045,7 @@ export interface components {
             idle: string;
             last_used: string;
             /** @enum {string} */
-            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics";
+            scope: "admin" | "operator" | "support" | "billing" | "auditor" | "viewer" | "metrics";
             user: string;
         };
         Settings: {
@@ -3387,7 +3389,7 @@ export interface components {
             rotated_at?: string;
             rotated_by?: string;
             /** @enum {string} */
-            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics" | "reporter" | "blocker";
+            scope: "admin" | "operator" | "support" | "billing" | "auditor" | "viewer" | "metrics" | "reporter" | "blocker";
             unconfirmed?: boolean;
         };
         TokenRequest: {
@@ -3395,7 +3397,7 @@ export interface components {
             from?: string[];
             name: string;
             /** @enum {string} */
-            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics" | "reporter" | "blocker";
+            scope: "admin" | "operator" | "support" | "billing" | "auditor" | "viewer" | "metrics" | "reporter" | "blocker";
         };
         TokenRotation: {
             expires_at?: string;
@@ -3663,7 +3665,7 @@ export interface components {
             name: string;
             revision: number;
             /** @enum {string} */
-            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics";
+            scope: "admin" | "operator" | "support" | "billing" | "auditor" | "viewer" | "metrics";
             tokens?: string[];
             unconfirmed?: boolean;
         };
@@ -3671,7 +3673,7 @@ export interface components {
             change_password?: boolean;
             password?: string;
             /** @enum {string} */
-            scope?: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics";
+            scope?: "admin" | "operator" | "support" | "billing" | "auditor" | "viewer" | "metrics";
         };
         VM: {
             absent?: boolean;
@@ -3911,7 +3913,7 @@ export interface components {
             may: string[];
             node: string;
             /** @enum {string} */
-            scope: "admin" | "operator" | "billing" | "auditor" | "viewer" | "metrics" | "reporter" | "blocker";
+            scope: "admin" | "operator" | "support" | "billing" | "auditor" | "viewer" | "metrics" | "reporter" | "blocker";
             session?: components["schemas"]["Session"];
             /** @enum {string} */
             setup?: "password" | "codes";
@@ -4078,7 +4080,7 @@ export const namedRecipientChannelValues: ReadonlyArray<FlattenedDeepRequired<co
 export const namedRecipientLanguageValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NamedRecipient"]["language"]> = ["en", "ru"];
 export const neutronRequestInterfaceValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NeutronRequest"]["interface"]> = ["public", "internal", "admin"];
 export const newJoinTokenStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NewJoinToken"]["state"]> = ["open", "used", "expired"];
-export const newTokenScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NewToken"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
+export const newTokenScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NewToken"]["scope"]> = ["admin", "operator", "support", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
 export const nodeRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Node"]["role"]> = ["leader", "voter", "follower"];
 export const nodeStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Node"]["state"]> = ["active", "drained", "retired"];
 export const nodeExplanationVerdictValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["NodeExplanation"]["verdict"]> = ["pass", "drop", "reject", "redirect", "limit", "unknown"];
@@ -4103,7 +4105,7 @@ export const restrictionWhy_codeValues: ReadonlyArray<FlattenedDeepRequired<comp
 export const restrictionDetailsStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["RestrictionDetails"]["state"]> = ["online", "stopped", "restricted", "cut_off", "uncertain", "not_enforced"];
 export const serviceResultMatchValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ServiceResult"]["match"]> = ["bound", "shared", "none", "gone", "reassigned", "uncertain"];
 export const sessionFactorValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Session"]["factor"]> = ["code", "recovery"];
-export const sessionScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Session"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];
+export const sessionScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Session"]["scope"]> = ["admin", "operator", "support", "billing", "auditor", "viewer", "metrics"];
 export const settingsAdmin_codesValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Settings"]["admin_codes"]> = ["on", "off"];
 export const settingsAll_codesValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Settings"]["all_codes"]> = ["on", "off"];
 export const settingsSource_guardValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Settings"]["source_guard"]> = ["on", "off", "report"];
@@ -4120,15 +4122,15 @@ export const stillBlockedWhy_codeValues: ReadonlyArray<FlattenedDeepRequired<com
 export const successorSameValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Successor"]["same"]> = ["name", "mac", "address"];
 export const successorStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Successor"]["state"]> = ["asked", "following", "followed", "declined"];
 export const successorsFollowValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Successors"]["follow"]> = ["name", "mac", "address"];
-export const tokenScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Token"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
-export const tokenRequestScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["TokenRequest"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
+export const tokenScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Token"]["scope"]> = ["admin", "operator", "support", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
+export const tokenRequestScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["TokenRequest"]["scope"]> = ["admin", "operator", "support", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
 export const trafficLineCountsValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["TrafficLine"]["counts"]> = ["out", "in", "both", "larger"];
 export const trafficStatementCountsValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["TrafficStatement"]["counts"]> = ["out", "in", "both", "larger"];
 export const trafficWaiverWaiveValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["TrafficWaiver"]["waive"]> = ["unsolicited", "attacks"];
 export const unblockingActionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Unblocking"]["action"]> = ["lifted", "scheduled", "paused", "excepted"];
 export const upgradeStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Upgrade"]["state"]> = ["final", "rolling", "waiting"];
-export const userScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["User"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];
-export const userRequestScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["UserRequest"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics"];
+export const userScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["User"]["scope"]> = ["admin", "operator", "support", "billing", "auditor", "viewer", "metrics"];
+export const userRequestScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["UserRequest"]["scope"]> = ["admin", "operator", "support", "billing", "auditor", "viewer", "metrics"];
 export const vMSource_guardValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VM"]["source_guard"]> = ["on", "off", "inherit", "report"];
 export const vMStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VM"]["state"]> = ["declared", "running", "migrating", "stopped", "lost", "gone"];
 export const vMDetailSource_guardValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VMDetail"]["source_guard"]> = ["on", "off", "inherit", "report"];
@@ -4138,7 +4140,7 @@ export const vMOverviewLevelValues: ReadonlyArray<FlattenedDeepRequired<componen
 export const vMPatchRequestSource_guardValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VMPatchRequest"]["source_guard"]> = ["on", "off", "inherit", "report"];
 export const vMRequestSource_guardValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VMRequest"]["source_guard"]> = ["on", "off", "inherit", "report"];
 export const vmServiceStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["VmService"]["state"]> = ["active", "suspended", "ended"];
-export const whoamiScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Whoami"]["scope"]> = ["admin", "operator", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
+export const whoamiScopeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Whoami"]["scope"]> = ["admin", "operator", "support", "billing", "auditor", "viewer", "metrics", "reporter", "blocker"];
 export const whoamiSetupValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Whoami"]["setup"]> = ["password", "codes"];
 export const wholeReportAddress_sourceValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["WholeReport"]["address_source"]> = ["billing"];
 export const wholeReportFormatValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["WholeReport"]["format"]> = ["arf", "xarf3", "xarf4", "plain"];

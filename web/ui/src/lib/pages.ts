@@ -9,7 +9,7 @@ import { own, t } from './i18n.svelte';
 import { fleet } from './state.svelte';
 import type { IconName } from './icons';
 import { later } from './later';
-import type { Scope } from './types';
+import type { PageScope } from './types';
 import type { Texts } from '../texts/en';
 
 /** A page that is not of a feature. */
@@ -21,7 +21,7 @@ interface Place {
   nav: Nav;
   to: string;
   icon: IconName;
-  scope: Scope;
+  scope: PageScope;
   /** The page whose entry of the menu it shares. Without one, it has an entry of its own. */
   under?: Nav | undefined;
 }
@@ -29,7 +29,7 @@ interface Place {
 const central: (Place & { nav: Exclude<Central, 'explain' | 'missing'> })[] = [
   { nav: 'overview', to: '/', icon: 'overview', scope: 'viewer' },
   { nav: 'incidents', to: '/incidents', icon: 'siren', scope: 'viewer' },
-  { nav: 'policies', to: '/policies', icon: 'gavel', scope: 'viewer', under: 'incidents' },
+  { nav: 'policies', to: '/policies', icon: 'gavel', scope: 'infrastructure', under: 'incidents' },
   { nav: 'blacklist', to: '/blacklist', icon: 'ban', scope: 'billing' },
   { nav: 'bans', to: '/bans', icon: 'ban', scope: 'viewer', under: 'blacklist' },
   { nav: 'allVMs', to: '/all-vms', icon: 'ban', scope: 'viewer', under: 'blacklist' },
@@ -38,7 +38,7 @@ const central: (Place & { nav: Exclude<Central, 'explain' | 'missing'> })[] = [
   { nav: 'traffic', to: '/traffic', icon: 'pulse', scope: 'viewer', under: 'vms' },
   { nav: 'audit', to: '/audit', icon: 'audit', scope: 'auditor', under: 'timeline' },
   { nav: 'nodes', to: '/nodes', icon: 'nodes', scope: 'viewer' },
-  { nav: 'settings', to: '/settings', icon: 'settings', scope: 'viewer' },
+  { nav: 'settings', to: '/settings', icon: 'settings', scope: 'infrastructure' },
   { nav: 'messages', to: '/messages', icon: 'mail', scope: 'operator', under: 'settings' },
   { nav: 'access', to: '/access', icon: 'access', scope: 'metrics', under: 'settings' },
 ];
@@ -73,7 +73,7 @@ export function title(nav: Nav, length?: 'short'): string {
 }
 
 /** Whether the user may open a page. */
-export function mayVisit(scope: Scope): boolean {
+export function mayVisit(scope: PageScope): boolean {
   return scope === 'metrics' || fleet.sees(scope) || (scope === 'billing' && fleet.sees('viewer'));
 }
 

@@ -3,7 +3,7 @@ import { Again } from './again';
 import { answer, ApiError, get, path, pause, send, whenUnauthorized } from './api';
 import { EventStream, type Link } from './events';
 import { Reader } from './reader';
-import type { Block, Due, FleetEvent, Node, Page, Receipt, Scope, Standing, Status, VM, Whoami } from './types';
+import type { Block, Due, FleetEvent, Node, Page, Receipt, Liftable, PageScope, Scope, Standing, Status, VM, Whoami } from './types';
 
 /** With more VMs than this, the live state has none of them, and the overview reads their short form. */
 export const maxDrawn = 3_000;
@@ -455,13 +455,17 @@ class FleetStore {
     return this.members.filter((n) => n.enforced_index < b.index);
   }
 
-  sees(scope: Scope): boolean {
+  sees(scope: PageScope): boolean {
     const have = this.who?.scope;
     switch (scope) {
       case 'admin':
         return have === 'admin';
       case 'operator':
         return have === 'admin' || have === 'operator';
+      case 'support':
+        return have === 'support' || this.sees('operator');
+      case 'viewer':
+        return have === 'support' || this.sees('infrastructure');
       case 'billing':
         return have === 'admin' || have === 'operator' || have === 'billing';
       case 'auditor':
@@ -481,6 +485,22 @@ class FleetStore {
   /** Returns the scope that the user needs to lift or change a block with this reason. */
   liftScope(reason: string | undefined): Scope {
     return reason === 'unpaid' ? this.blockScope : 'operator';
+  }
+
+  /** Whether the user has the role support, whose forms have fewer choices. */
+  get isSupport(): boolean {
+    return this.who?.scope === 'support';
+  }
+
+  /** The scope that the user needs for what both billing and support may do. */
+  get ticketScope(): Scope {
+    return this.isSupport ? 'support' : this.blockScope;
+  }
+
+  /** Like liftScope, but only for lifting, which support may do for some blocks. */
+  unblockScope({ reason, target, by_support }: Liftable): Scope {
+    const ofCustomer = !!(target?.vm ?? target?.account) && ['unpaid', 'abuse'].includes(reason);
+    return this.isSupport && (ofCustomer || by_support) ? 'support' : this.liftScope(reason);
   }
 
   /** Whether writes can work now. */

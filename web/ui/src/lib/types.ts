@@ -4,6 +4,14 @@ import * as api from './openapi';
 export type * from './openapi';
 
 export type Scope = api.Whoami['scope'];
+/** What decides who may lift a block. */
+export interface Liftable {
+  reason: string;
+  target?: api.Target | undefined;
+  by_support?: boolean | undefined;
+}
+/** What a page needs. 'infrastructure' is for all who read what a viewer reads, except support. */
+export type PageScope = Scope | 'infrastructure';
 export type VMState = api.VM['state'];
 export type MigrationPhase = api.Migration['phase'];
 export type Move = api.VMMove;

@@ -1,4 +1,5 @@
 import { t } from './i18n.svelte';
+import { fleet } from './state.svelte';
 import { TypedTime } from './typedTime.svelte';
 import type { Block, Target, UnblockRequest } from './types';
 
@@ -44,4 +45,9 @@ export class UnblockForm {
     else if (this.when === 'grace') request.until = this.until.at;
     return request;
   }
+}
+
+/** Whether the user may unblock a block for a while, or for a part of its target. Support may only give time to pay. */
+export function mayPause({ reason }: { reason: string }): boolean {
+  return fleet.sees(reason === 'unpaid' ? 'support' : 'operator');
 }

@@ -10,6 +10,11 @@ import { ui, type Toast } from './ui.svelte';
 /** Shows the outcome of new blocks, with a button that lifts them. */
 export function offerUnblock(blocks: Block[]): Toast {
   const undo = async () => {
+    if (fleet.isSupport) { // this role can't send bulk requests
+      const lifts = blocks.map(({ id }) => send<Block>('DELETE', path('blocks', id), undefined, { key: newKey() }));
+      ui.showOutcome({ blocks: await Promise.all(lifts) });
+      return;
+    }
     const results = await bulk(blocks.map(({ id }) => ({ lift: { id } })));
     const lifted = results.flatMap((r) => r.block ?? []);
     const refused = results.flatMap((r) => r.problem ?? []);

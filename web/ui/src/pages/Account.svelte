@@ -102,7 +102,7 @@
         {@const since = (planned ? b.starts_at : b.since) ?? b.created_at}
         <p class="notice row" data-cause={planned ? 'planned' : 'active'}>
           <a class="grow" href={href('blacklist', b.id)}>{causeText({ source: 'block', effect: b, reason: b.reason, since }, planned)}</a>
-          <Lift id={b.id} shape={b.shape} reason={b.reason} state={b.state} small />
+          <Lift id={b.id} shape={b.shape} reason={b.reason} target={b.target} by_support={b.by_support} state={b.state} small />
         </p>
       {/each}
     {/if}
@@ -126,10 +126,10 @@
             <p class="body"><Name text={a.note} max={4096} lines /></p>
           </section>
         {/if}
-        {#if fleet.sees('operator')}{#key id}<Contact account={id} />{/key}{/if}
+        {#if fleet.sees('support')}{#key id}<Contact account={id} />{/key}{/if}
         {#if fleet.sees('viewer')}<Later load={later.filters} subject={{ account: id }} />{/if}
         <Allowances of={{ account: id }} quotas={live.value.quotas} onchange={() => live.soon()} />
-        {#if fleet.sees('billing')}<CustomerLink account={id} />{/if}
+        {#if fleet.sees(fleet.ticketScope)}<CustomerLink account={id} />{/if}
       </div>
     </div>
   {/if}

@@ -46,7 +46,7 @@
       {#each live.value as b (b.id + b.state)}
         <div class="row body">
           <p class="grow"><a class="mono" href={href('blacklist', b.id)}><strong>{does(b)}</strong></a> {b.protects ? '' : effectOf(b)} <BlockState block={b} /></p>
-          <AddExemption block={{ id: b.id, effect: b }} />
+          <AddExemption block={{ id: b.id, effect: b, reason: b.reason }} />
           {#if fleet.sees('admin')}<Lift id={b.id} shape={b.shape} reason={b.reason} state={b.state} />{/if}
         </div>
       {:else}<Empty icon="shield" title={texts.empty}>{texts.emptyMore}</Empty>{/each}

@@ -53,10 +53,10 @@
       <h1><Icon name={markOf(b).icon} /><span><Name text={nameOf(b)} max={60} />: {visible(summaryOf(b), 100)}</span> <BlockState block={b} /></h1>
       {#if open}
         <Do {scope} onclick={() => (edit = true)}><Icon name="edit" />{t().blocks.times}</Do>
-        {#if b.target.to_vm || b.target.to_account}<EditFilter id={b.id} />{/if}
+        {#if b.target.to_vm || b.target.to_account}<EditFilter id={b.id} bySupport={b.by_support} />{/if}
         {#if b.paused}<Do onclick={() => void resume(b)}><Icon name={markOf(b).icon} />{words.resume}</Do>{/if}
-        {#if b.target.all_vms}<AddExemption block={{ id: b.id, effect: b }} />{/if}
-        <Lift id={b.id} shape={b.shape} reason={b.reason} state={b.state} />
+        {#if b.target.all_vms}<AddExemption block={{ id: b.id, effect: b, reason: b.reason }} />{/if}
+        <Lift id={b.id} shape={b.shape} reason={b.reason} target={b.target} by_support={b.by_support} state={b.state} />
       {:else if !b.target.all_vms}<BlockAgain block={b} />{/if}
     </div>
     {#if error}<Problem {error} />{/if}

@@ -164,7 +164,7 @@
                     <td data-label={t().blocks.since} class="nowrap"><Time at={b.since ?? b.created_at} relative /></td>
                     <td data-label={t().blocks.until}>{#if b.lifted_at}<Time at={b.lifted_at} relative />{:else if renews(b)}{t().due.whileOpen}{:else if b.ends_at}<Time at={b.ends_at} relative />{:else}<span class="muted">–</span>{/if}</td>
                     <td data-label={t().blocks.dropped} class="right num">{b.counters ? num(b.counters.packets, language.lang) : '–'}</td>
-                    <td class="actions">{#if isOpen}<Lift id={b.id} shape={b.shape} reason={b.reason} state={b.state} subject={search} small />{:else if !b.target.all_vms}<BlockAgain block={b} small />{/if}</td>
+                    <td class="actions">{#if isOpen}<Lift id={b.id} shape={b.shape} reason={b.reason} target={b.target} by_support={b.by_support} state={b.state} subject={search} small />{:else if !b.target.all_vms}<BlockAgain block={b} small />{/if}</td>
                   </tr>
                 {/each}
               </tbody>

@@ -42,7 +42,7 @@
   <div class="title">
     <h1>{t().nav.incidents}</h1>
     <Thresholds id="fleet" />
-    {#await later.ignored() then { default: Ignored }}<Ignored />{/await}
+    {#if !fleet.isSupport}{#await later.ignored() then { default: Ignored }}<Ignored />{/await}{/if}
     <SaveCSV name="incidents" read={() => items} columns={ofIncidents} />
   </div>
   <Filters names={['state', 'kind', 'node']}>

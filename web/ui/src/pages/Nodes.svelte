@@ -79,7 +79,7 @@
     {#if fleet.nodes.length < 3}
       <p class="notice"><Icon name="info" /><span>{t().nodes.few(fleet.nodes.length)}</span></p>
     {/if}
-    {#if fleet.sees('viewer')}<Routers /><RecordPanel />{/if}
+    {#if fleet.sees('infrastructure')}<Routers /><RecordPanel />{/if}
     {#if error}<Problem {error} />{/if}
     {#if joins.length}
       <section class="panel scroll">

@@ -20,6 +20,7 @@
   const fetched = new Live(async (signal) => (large ? readMapVMs(signal) : []), {
     of: () => large, since: () => fleet.rev.vms + fleet.rev.blocks, gapMs: 5_000,
   });
+  const setsUp = $derived(fleet.sees('infrastructure'));
   const vms = $derived(large ? (fetched.value ?? []) : Array.from(fleet.vms.values(), toMapVM));
 </script>
 
@@ -30,7 +31,7 @@
   {:else}
     <FleetFigures {vms} />
     <NeedsYou />
-    {#if isNewFleet(fleet.nodes)}<Later load={later.checklist} upper />{/if}
+    {#if setsUp && isNewFleet(fleet.nodes)}<Later load={later.checklist} upper />{/if}
     <div class="split">
       <FleetTraffic />
       <DueList />
@@ -39,7 +40,7 @@
     <FleetMap {vms} />
     <InFlight />
     {#if large}<Later load={later.cells} {vms} />{/if}
-    <Later load={later.checklist} />
+    {#if setsUp}<Later load={later.checklist} />{/if}
     {#if fleet.status?.counts.vms === 0}
       <section class="panel"><Empty icon="vms" title={t().vms.empty}>{t().vms.emptyMore}</Empty></section>
     {/if}

@@ -177,6 +177,7 @@ export const en = {
   },
   reasons: { quota: 'quota used up', unpaid: 'unpaid', abuse: 'abuse', attack: 'attack', maintenance: 'maintenance', legal: 'legal', manual: 'manual' } as Record<string, string>,
   scopes: {
+    support: 'Solves customers’ tickets, and can’t restrict a customer.',
     blocker: 'Bans outside addresses, lifts its own bans, and reads nothing. For fail2ban.',
     viewer: 'Reads VMs, blocks, nodes and lists, without notes and MAC addresses.', operator: 'Reads all but the audit log and access. Blocks and unblocks, changes lists, declares VMs.',
     billing: 'Blocks and unblocks VMs and accounts for the reason unpaid, and sets who owns a VM.', auditor: 'Reads what a viewer reads, with notes; also the audit log and who has access. Changes nothing.',

@@ -3,7 +3,7 @@
   import type { Scope } from '../../lib/types';
   let { scope = $bindable(), token = false }: { scope: Scope; /** Tokens have more scopes. */ token?: boolean } = $props();
   const forPrograms: Scope[] = ['reporter', 'blocker'];
-  const all = $derived<Scope[]>(['viewer', 'operator', 'billing', 'auditor', 'admin', 'metrics', ...(token ? forPrograms : [])]);
+  const all = $derived<Scope[]>(['viewer', 'support', 'operator', 'billing', 'auditor', 'admin', 'metrics', ...(token ? forPrograms : [])]);
 </script>
 
 <fieldset class="field">

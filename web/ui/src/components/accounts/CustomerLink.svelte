@@ -22,7 +22,7 @@
 </script>
 
 <section class="panel" data-customer-link>
-  <header><h2>{texts.title}</h2><Do scope={fleet.blockScope} onclick={() => void make()}>{texts.make}</Do><Do onclick={() => (revoking = true)}>{texts.revoke}</Do></header>
+  <header><h2>{texts.title}</h2><Do scope={fleet.ticketScope} onclick={() => void make()}>{texts.make}</Do><Do onclick={() => (revoking = true)}>{texts.revoke}</Do></header>
   <div class="body stack">
     <p class="muted">{texts.more}</p>
     {#if link}<Copy text={link.url} label={texts.title} /><p class="small muted">{texts.until} <Time at={link.expires_at} /></p>{/if}

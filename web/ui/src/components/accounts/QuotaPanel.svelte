@@ -36,7 +36,7 @@
   <div class="body stack">
     <div class="row">
       <strong class="grow">{used}</strong>
-      <Do scope={fleet.blockScope} onclick={() => (act = 'add')}>{t().quota.add}</Do>
+      <Do scope={fleet.ticketScope} onclick={() => (act = 'add')}>{t().quota.add}</Do>
     </div>
     <Meter value={(100 * period.used) / period.allowed} label={used} />
     <p class="small muted">
@@ -60,7 +60,7 @@
 {:else if act === 'remove'}
   <Ask title={t().quota.remove} word={t().quota.remove} danger scope={fleet.blockScope} run={remove} onclose={close}><p>{t().quota.removeAsk}</p></Ask>
 {:else if act === 'add'}
-  <Ask title={t().quota.add} word={t().quota.add} scope={fleet.blockScope} run={add} onclose={close}>
+  <Ask title={t().quota.add} word={t().quota.add} scope={fleet.ticketScope} run={add} onclose={close}>
     <div class="field">
       <label for="q-add">{t().quota.gigabytes}</label>
       <input id="q-add" type="number" min="0.001" step="any" required bind:value={gigabytes} />

@@ -88,7 +88,7 @@
                 <Do look="small" scope={fleet.liftScope(d.block.reason)} label={`${t().blocks.times} ${d.block.id}`} onclick={() => (editing = d.block)}>{t().blocks.times}</Do>
               {/if}
               {#if !d.only || !d.block.target.all_vms}
-                <Lift id={d.block.id} shape={d.block.shape} reason={d.block.reason} state={d.block.state} subject={d.only?.vm ?? d.only?.prefix ?? ''} small />
+                <Lift id={d.block.id} shape={d.block.shape} reason={d.block.reason} target={d.block.target} by_support={d.block.by_support} state={d.block.state} subject={d.only?.vm ?? d.only?.prefix ?? ''} small />
               {/if}
             </td></tr>
         {/each}

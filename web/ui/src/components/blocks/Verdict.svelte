@@ -88,8 +88,8 @@
             {#if block && !isAutomatic(block)}{t().verdict.setBy(who(block.actor))} {#if block.note}<q><Name text={oneLine(block.note)} max={120} /></q>{/if}{/if}
           </p>
         </div>
-        {#if c.source === 'all_vms'}<Later load={later.addExemption} block={{ id: c.block, effect: c.effect }} {subject} />
-        {:else}<Lift id={c.block} shape={c.effect.shape} reason={c.reason} state={planned && !c.returns ? 'pending' : 'active'} subject={'vm' in subject ? subject.vm : ''} />{/if}
+        {#if c.source === 'all_vms'}<Later load={later.addExemption} block={{ id: c.block, effect: c.effect, reason: c.reason }} {subject} />
+        {:else}<Lift id={c.block} shape={c.effect.shape} reason={c.reason} target={c.target} state={planned && !c.returns ? 'pending' : 'active'} subject={'vm' in subject ? subject.vm : ''} />{/if}
       </div>
     {/each}
     {#if causes.length > maxLines}<p><button type="button" class="btn small" onclick={() => (maxLines = Infinity)}>{t().common.more}</button></p>

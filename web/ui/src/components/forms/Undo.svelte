@@ -18,5 +18,5 @@
 </script>
 
 {#if toast.undo && left > 0 && ui.toasts.some((x) => x.id === toast.id)}
-  <Do scope={fleet.blockScope} {busy} label={t().undo.go} onclick={() => void undo()}>{t().undo.go} <span class="num muted" aria-hidden="true">{left}</span></Do>
+  <Do scope={fleet.ticketScope} {busy} label={t().undo.go} onclick={() => void undo()}>{t().undo.go} <span class="num muted" aria-hidden="true">{left}</span></Do>
 {/if}

@@ -38,11 +38,11 @@
     >
   </p>
   {#if e.measuring_until && Date.parse(e.measuring_until) > clock.now}<p class="muted">{detection().provisional}</p>{/if}
-{:else if fleet.sees('operator') && !incident.owner_now}
-  <Do onclick={() => (open = true)}><Icon name="check" />{detection().expect}</Do>
+{:else if fleet.sees('support') && !incident.owner_now}
+  <Do scope="support" onclick={() => (open = true)}><Icon name="check" />{detection().expect}</Do>
 {/if}
 {#if open}
-  <Ask title={detection().expect} word={detection().mark} scope="operator" run={save} onclose={() => (open = false)}>
+  <Ask title={detection().expect} word={detection().mark} scope="support" run={save} onclose={() => (open = false)}>
     <p>{detection().effect}</p>
     <div class="field">
       <label for="x-rate">{detection().rate} ({unit})</label>

@@ -69,7 +69,7 @@
     {#if line.kind === 'reports'}{#if fleet.sees('operator')}<a class="btn" href="/reports?result=waiting">{texts.look}</a>{/if}
     {:else if line.kind === 'fixed'}
       {@const c = line.claim}
-      {#if c.blocks.length}<Do label={`${t().blocks.lift} ${claimed || visible(c.account, 40)}`} onclick={() => askToLift(c.blocks)}>{t().blocks.lift}</Do>
+      {#if c.blocks.length}<Do scope="support" label={`${t().blocks.lift} ${claimed || visible(c.account, 40)}`} onclick={() => askToLift(c.blocks)}>{t().blocks.lift}</Do>
       {:else if c.incident}<a class="btn" href={href('incidents', c.incident)}>{texts.look}</a>{/if}
     {:else if line.kind === 'incident'}
       {@const i = line.incident}
@@ -82,7 +82,7 @@
 </Need>
 {/if}
 {#if lifting}
-  <Ask title={`${t().blocks.lift} ${claimed}`} word={t().blocks.lift} scope="operator" run={lift} onclose={() => (lifting = null)}>
+  <Ask title={`${t().blocks.lift} ${claimed}`} word={t().blocks.lift} scope="support" run={lift} onclose={() => (lifting = null)}>
     <p>{texts.liftAsk}</p>
     {#each lifting as b (b.id)}
       <p>

@@ -19,13 +19,13 @@
   let maxLines = $state(8);
   const questions = new Live(async (signal) => {
     const [successors, claims, marks] = await Promise.all([
-      get<Successors>('/v1/successors', undefined, { signal }),
+      fleet.isSupport ? null : get<Successors>('/v1/successors', undefined, { signal }),
       get<FixedList>('/v1/fixed', undefined, { signal }),
       get<SeenList>('/v1/seen', undefined, { signal }),
     ]);
     return {
       claims: claims.items, marks: marks.items,
-      successors: successors.items.filter((s) => s.state === 'asked'),
+      successors: successors?.items.filter((s) => s.state === 'asked') ?? [],
     };
   }, { since: () => fleet.rev.objects + fleet.rev.blocks, gapMs: 2_000, everyMs: 60_000 });
   const successors = $derived(questions.value?.successors ?? []);

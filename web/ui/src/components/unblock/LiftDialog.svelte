@@ -10,7 +10,7 @@
   import { fleet } from '../../lib/state.svelte';
   import type { Block, Preview, Shape, UnblockRequest } from '../../lib/types';
   import type { Toast } from '../../lib/ui.svelte';
-  import { missingConfirmation, partOf, UnblockForm, wideKind } from '../../lib/unblockForm.svelte';
+  import { mayPause, missingConfirmation, partOf, UnblockForm, wideKind } from '../../lib/unblockForm.svelte';
   import { offerBlock } from '../../lib/undo';
   import { who } from '../../lib/who';
   import BlockedAttempts from '../incidents/BlockedAttempts.svelte';
@@ -57,7 +57,7 @@
   async function load(signal: AbortSignal) {
     const b = await get<Block>(path('blocks', id), undefined, { signal });
     const wholeName = b.target.account ?? b.target.list ?? b.target.prefix;
-    if (subject && subject !== wholeName && wideKind(b.target) && fleet.sees('operator')) {
+    if (subject && subject !== wholeName && wideKind(b.target) && mayPause(b)) {
       const tried = await dryRun({ only: partOf(subject), duration: '1m' }, signal).catch(() => null);
       form.partial = true;
       form.part = tried?.would.block ? subject : '';
@@ -130,7 +130,7 @@
       {#if preview?.would.problem}<p class="notice bad" role="alert"><Said text={refusal(preview.would.problem)} max={300} /></p>{/if}
     {/if}
     {#if reblock}
-      {@const canGrant = !done && fleet.sees('operator')}
+      {@const canGrant = !done && mayPause({ reason })}
       <div class="notice warn" data-reblock={reblock.by}>
         <Icon name="warn" />
         <div class="grow stack">
@@ -148,7 +148,7 @@
     {#if undo}<Undo of={undo} done={onclose} />{/if}
     <button type="button" class="btn" onclick={onclose}>{t().common.close}</button>
     {#if !done}
-      <Do look="main" scope={fleet.liftScope(reason)} {busy} why={problem} onclick={unblock}>
+      <Do look="main" scope={fleet.unblockScope(block ?? { reason })} {busy} why={problem} onclick={unblock}>
         <Icon name="unlock" />{word}
       </Do>
     {/if}

@@ -4,13 +4,14 @@
   import { wordsFor } from '../../lib/restriction';
   import { fleet } from '../../lib/state.svelte';
   import type { Block } from '../../lib/types';
-  import { wideKind, type UnblockForm } from '../../lib/unblockForm.svelte';
+  import { mayPause, wideKind, type UnblockForm } from '../../lib/unblockForm.svelte';
   import TimeField from '../forms/TimeField.svelte';
   let { block, form }: { block: Block; form: UnblockForm } = $props();
   const texts = $derived(t().unblock);
-  const staff = $derived(fleet.sees('operator'));
+  const staff = $derived(mayPause(block));
   const wide = $derived(staff ? wideKind(block.target) : '');
-  const choices = $derived((['now', 'at', 'grace'] as const).filter((when) => (when === 'at' ? !form.partial : when === 'now' || staff)));
+  const offered = $derived({ now: true, at: !form.partial && !fleet.isSupport, grace: staff });
+  const choices = $derived((['now', 'at', 'grace'] as const).filter((when) => offered[when]));
 
   function choosePart() {
     form.partial = true;

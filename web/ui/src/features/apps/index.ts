@@ -3,7 +3,7 @@ import { en } from './en';
 
 export const feature: Feature = {
   icon: 'globe',
-  scope: 'viewer',
+  scope: 'infrastructure',
   after: 'vms',
   letter: 'w',
   objects: ['app'],

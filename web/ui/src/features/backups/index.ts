@@ -2,7 +2,7 @@ import type { Feature } from '../../lib/features';
 
 export const feature: Feature = {
   icon: 'copy',
-  scope: 'viewer',
+  scope: 'infrastructure',
   after: 'networks',
   under: 'nodes',
   page: () => import('./Backups.svelte'),

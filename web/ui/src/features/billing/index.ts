@@ -2,7 +2,7 @@ import type { Feature } from '../../lib/features';
 
 export const feature: Feature = {
   icon: 'audit',
-  scope: 'viewer',
+  scope: 'infrastructure',
   after: 'bills',
   under: 'bills',
   page: () => import('./Billing.svelte'),

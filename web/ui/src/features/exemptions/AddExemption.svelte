@@ -19,7 +19,7 @@
   interface Props {
     subject?: Target | undefined;
     /** A block on all VMs. It determines the cause, so the dialog does not ask for one. */
-    block?: { id: string; effect: Effect };
+    block?: { id: string; effect: Effect; reason?: string };
     duration?: string;
     text?: string;
     look?: string;
@@ -28,6 +28,9 @@
   }
   let { subject, block, duration = '3d', text, look = '', letsIn = false }: Props = $props();
   const texts = $derived(exemptionTexts());
+  // Of the blocks on all VMs, support can only open closed ports.
+  const opensPorts = $derived(!!block?.effect.ports && !block.effect.from && block.reason !== 'legal');
+  const scope = $derived(!block || opensPorts ? 'support' : 'operator');
   let form = $state.raw(new ExemptionForm());
   let asking = $state(false);
   /** The blocks that cut the subject off despite the exemption; null until the preview has been read. */
@@ -53,6 +56,10 @@
     if (!block) return write('POST', path('exemptions'), { ...form.request, note }, { key });
     const list = block.effect.from?.list;
     if (list) return write('POST', path('exemptions'), { subject: form.subject, list, ...endOf(form.end), note }, { key });
+    if (fleet.isSupport) {
+      const { ports, direction } = block.effect;
+      return write('POST', path('exemptions'), { subject: form.subject, ports, direction, ...endOf(form.end), note }, { key });
+    }
     // Unlike /v1/exemptions, /v1/exceptions can exempt from a rate limit on all VMs.
     const body = { block: block.id, vm, account, remote: prefix, note, duration: form.end.at ? `${seconds}s` : undefined };
     await send('POST', path('exceptions'), body, { key });
@@ -61,9 +68,9 @@
   }
 </script>
 
-<Do {look} onclick={open}>{text ?? texts.add}</Do>
+<Do {look} {scope} onclick={open}>{text ?? texts.add}</Do>
 {#if asking}
-  <Ask title={texts.add} word={t().common.save} scope="operator" why={problem || refusal} run={save} onclose={() => (asking = false)}>
+  <Ask title={texts.add} word={t().common.save} {scope} why={problem || refusal} run={save} onclose={() => (asking = false)}>
     <TargetPicker
       bind:target={form.subject}
       label={fleet.vms.get(subject?.vm ?? '')?.name}

@@ -31,6 +31,7 @@
   const address = $derived(found.value?.addresses[0]);
   const prefix = $derived(address?.prefix ?? '');
   const outside = $derived(!address?.vms.length);
+  const oneAddress = $derived(!short(prefix).includes('/'));
   const bans = new Paged<Block>('/v1/blocks', 10, () => (prefix ? fleet.rev.blocks + fleet.rev.bans : 0));
   $effect(() => {
     if (prefix) void bans.load({ bans: prefix });
@@ -62,7 +63,7 @@
     <section class="panel" data-bans={bans.items.length}>
       <header>
         <h2><Unbroken text={texts.title(short(prefix))} /></h2>
-        {#if outside}<AddExemption subject={{ prefix }} duration="30m" text={texts.allow} letsIn />{/if}
+        {#if outside && (oneAddress || !fleet.isSupport)}<AddExemption subject={{ prefix }} duration="30m" text={texts.allow} letsIn />{/if}
         {#if bans.items.length}<Do onclick={ask}>{texts.lift}</Do>{/if}
       </header>
       <ul class="body stack">

@@ -15,7 +15,7 @@
   const lists = new Live(() => readAllPages<List>('/v1/lists'), { since: () => fleet.rev.lists });
   const labels = $derived({ reason: t().blocks.reason, list: t().targets.list, incident: t().incidents.one });
   const options = $derived({
-    reason: [...reasons, 'quota'].map((reason) => [reason, t().reasons[reason]]),
+    reason: (fleet.isSupport ? ['unpaid'] : [...reasons, 'quota']).map((reason) => [reason, t().reasons[reason]]),
     list: (lists.value ?? []).map(({ name }) => [name, visible(name)]),
     incident: [...abuses, ...attacks, ...quotas, ...reported].map((kind) => [kind, kindName(kind)]),
   });

@@ -75,7 +75,9 @@
                 </div>
               </td>
               <td class="actions">
-                {#if e.source === 'protection'}
+                {#if fleet.isSupport}
+                  <!-- This role can neither end an exemption nor open the settings. -->
+                {:else if e.source === 'protection'}
                   <a class="btn small" href="/settings?section=protected">{t().nav.settings}</a>
                 {:else if e.source === 'policy'}
                   <a class="btn small" href="/policies">{t().policies.policy} <Name text={e.policy ?? ''} max={24} /></a>

@@ -1,4 +1,5 @@
 import { t } from '../../lib/i18n.svelte';
+import { fleet } from '../../lib/state.svelte';
 import { TypedTime } from '../../lib/typedTime.svelte';
 import type { Direction, ExemptionRequest, Target } from '../../lib/types';
 import { exemptionTexts } from './texts';
@@ -6,12 +7,15 @@ import { endOf } from './write';
 
 type CauseKind = 'reason' | 'ports' | 'list' | 'incident' | 'bans';
 
+function kindsFor(subject: Target | undefined): CauseKind[] {
+  if (fleet.isSupport) return subject?.prefix ? ['bans'] : ['reason', 'ports'];
+  return subject?.prefix ? ['bans', 'reason', 'ports', 'list'] : ['reason', 'ports', 'list', 'incident'];
+}
+
 /** The choices in the dialog that adds an exemption. */
 export class ExemptionForm {
   subject = $state.raw<Target>();
-  readonly kinds: CauseKind[] = $derived(
-    this.subject?.prefix ? ['bans', 'reason', 'ports', 'list'] : ['reason', 'ports', 'list', 'incident'],
-  );
+  readonly kinds: CauseKind[] = $derived(kindsFor(this.subject));
   /** Writable. A new subject resets it, because not every cause fits every subject. */
   kind = $derived(this.kinds[0]!);
   values = $state({ reason: 'unpaid', ports: 'tcp/25', list: '', incident: 'mail' });

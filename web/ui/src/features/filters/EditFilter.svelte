@@ -7,7 +7,7 @@
   import { ui } from '../../lib/ui.svelte';
   import FilterDialog from './FilterDialog.svelte';
   import { filterTexts } from './texts';
-  let { id, small = false }: { id: string; small?: boolean } = $props();
+  let { id, bySupport, small = false }: { id: string; bySupport: boolean | undefined; small?: boolean } = $props();
   const word = $derived(small ? filterTexts().editBriefly : filterTexts().edit);
   let block = $state.raw<Block | null>(null);
 
@@ -20,7 +20,7 @@
   }
 </script>
 
-<Do look={small ? 'small' : ''} label={`${word} ${id}`} onclick={() => void open()}><Icon name="edit" />{word}</Do>
+<Do look={small ? 'small' : ''} scope={bySupport ? 'support' : 'operator'} label={`${word} ${id}`} onclick={() => void open()}><Icon name="edit" />{word}</Do>
 {#if block}
   <FilterDialog target={block.target} field={block.from ? 'from' : 'except_from'} earlier={block} edits onclose={() => (block = null)} />
 {/if}

@@ -33,7 +33,7 @@
   const texts = $derived(filterTexts());
   const keepsOut = $derived(field === 'from');
   const lists = new Live(() => readAllPages<List>('/v1/lists', {}), { since: () => fleet.rev.lists });
-  const end = new TypedTime({ through: true, text: first.length });
+  const end = new TypedTime({ through: true, text: first.length || (fleet.isSupport ? '7d' : '') });
   let byList = $state(!!first.senders?.list);
   let addresses = $state(first.senders?.prefixes?.join('\n') ?? '');
   let list = $state(first.senders?.list ?? '');
@@ -69,10 +69,10 @@
   }
 </script>
 
-<Ask title={edits ? texts.edit : texts.actions[field]} word={t().common.save} scope="operator" why={end.problem} run={save} {onclose}>
+<Ask title={edits ? texts.edit : texts.actions[field]} word={t().common.save} scope="support" why={end.problem} run={save} {onclose}>
   {#if earlier}<p><TargetName target={earlier.target} name={earlier.vm_name} label={earlier.target_label} /></p>{/if}
   <p>{edits ? texts.editAbout : texts.about[target?.to_vm ? 'vm' : 'account']}</p>
-  {#if byList || lists.value?.length}
+  {#if !fleet.isSupport && (byList || lists.value?.length)}
     <fieldset class="field">
       <legend class="label">{texts.senders}</legend>
       <div class="seg">
@@ -98,7 +98,7 @@
         spellcheck="false"
         bind:value={addresses}
       ></textarea>
-      <span class="hint">{texts.addressesHint}</span>
+      <span class="hint">{fleet.isSupport ? texts.supportAddressesHint : texts.addressesHint}</span>
     {/if}
     {#if !keepsOut}<span class="hint">{texts.bothFamilies}</span>{/if}
   </div>
@@ -111,11 +111,11 @@
     <label class="check"><input id="filter-new-only" type="checkbox" bind:checked={newOnly} />{t().block.newOnly}</label>
   {/if}
   {#if !edits}
-    <TimeField id="filter-until" label={t().unblock.until} time={end} hint={texts.endHint} />
+    <TimeField id="filter-until" label={t().unblock.until} time={end} hint={fleet.isSupport ? texts.supportEndHint : texts.endHint} />
     <NoteField bind:value={note} />
   {/if}
   {#if refused?.command}<p data-keep-both>{texts.keepBoth} <code class="command">{refused.command}</code></p>{/if}
-  {#if refused && (admin || !edits)}
+  {#if refused && !fleet.isSupport && (admin || !edits)}
     <label class="check"><input id="filter-insist" type="checkbox" bind:checked={insists} />{admin ? texts.force : texts.tryFirst}</label>
   {/if}
   {#if lists.error}<Problem error={lists.error} again={() => lists.soon()} />{/if}

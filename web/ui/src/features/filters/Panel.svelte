@@ -22,7 +22,7 @@
   let { subject, ofVM = [] }: { subject: { vm: string } | { account: string }; ofVM?: PeerBlock[] | undefined } = $props();
   const texts = $derived(filterTexts());
   const account = $derived('account' in subject ? subject.account : '');
-  const fields: SendersField[] = ['from', 'except_from'];
+  const fields = $derived<SendersField[]>(fleet.isSupport ? ['from'] : ['from', 'except_from']);
   let adding = $state<SendersField | null>(null);
 
   /** On an account's page, the row of a single VM's filter has that filter as `own`. */
@@ -32,6 +32,7 @@
     const row: Row = { block: b.id, target: b.target, reason: b.reason, what: '', effect: b, applies: true };
     if (b.state === 'pending' && b.starts_at) row.starts_at = b.starts_at;
     if (b.target.to_vm) row.own = b;
+    if (b.by_support) row.by_support = true;
     if (b.ends_at) row.ends_at = b.ends_at;
     if (b.not_cut_off?.[0]) row.not_in_force = b.not_cut_off[0].why;
     return row;
@@ -70,16 +71,16 @@
         {#if row.target.all_vms}
           {#if row.applies}<AddExemption block={{ id: row.block, effect: row.effect }} {subject} look="small" />{/if}
         {:else if account || row.target.to_vm}
-          <EditFilter id={row.block} small />
-          <Lift id={row.block} shape={row.effect.shape} reason={row.reason} state={row.starts_at ? 'pending' : 'active'} small />
+          <EditFilter id={row.block} bySupport={row.by_support} small />
+          <Lift id={row.block} shape={row.effect.shape} reason={row.reason} by_support={row.by_support} state={row.starts_at ? 'pending' : 'active'} small />
         {/if}
       </div>
     {:else}
       {#if rows}<p class="muted">{texts.none}</p>{/if}
     {/each}
-    {#if fleet.sees('operator')}
+    {#if fleet.sees('support')}
       <div class="row">
-        {#each fields as field (field)}<Do look="small" onclick={() => (adding = field)}>{texts.actions[field]}</Do>{/each}
+        {#each fields as field (field)}<Do look="small" scope="support" onclick={() => (adding = field)}>{texts.actions[field]}</Do>{/each}
       </div>
     {/if}
   </div>

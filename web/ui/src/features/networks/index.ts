@@ -2,7 +2,7 @@ import type { Feature } from '../../lib/features';
 
 export const feature: Feature = {
   icon: 'globe',
-  scope: 'viewer',
+  scope: 'infrastructure',
   after: 'nodes',
   under: 'nodes',
   page: () => import('./Networks.svelte'),
