@@ -9,7 +9,8 @@ import (
 )
 
 func TestWhichRolesGetEachEvent(t *testing.T) {
-	const auditors, readers, withBilling = "admin auditor", "admin auditor operator support viewer", "admin auditor billing operator support viewer"
+	const auditors, readers = "admin auditor", "admin auditor operator support viewer"
+	const withBilling = "admin auditor billing operator support viewer"
 	web := fsm.Target{VM: "web"}
 	for name, c := range map[string]struct {
 		event fsm.Event

@@ -9,7 +9,7 @@
 </script>
 
 <Empty icon="access" title={t().notAllowed.title(scope)}>
-  <p>{t().scopes[scope]}</p>
+  {#await import('../texts/scopes') then { scopeTexts }}<p>{scopeTexts()[scope]}</p>{/await}
   <p class="row links">
     {#if scope === 'metrics'}<a class="btn" href="/metrics"><Icon name="pulse" />/metrics</a>{/if}
     {#each places.filter((p) => mayVisit(p.scope)) as p (p.nav)}<a class="btn" href={p.to}><Icon name={p.icon} />{title(p.nav)}</a>{/each}

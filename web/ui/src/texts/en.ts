@@ -176,13 +176,6 @@ export const en = {
     in: 'Only what is sent to the target, replies included.', out: 'Only what the target sends, replies included.',
   },
   reasons: { quota: 'quota used up', unpaid: 'unpaid', abuse: 'abuse', attack: 'attack', maintenance: 'maintenance', legal: 'legal', manual: 'manual' } as Record<string, string>,
-  scopes: {
-    support: 'Solves customers’ tickets, and can’t restrict a customer.',
-    blocker: 'Bans outside addresses, lifts its own bans, and reads nothing. For fail2ban.',
-    viewer: 'Reads VMs, blocks, nodes and lists, without notes and MAC addresses.', operator: 'Reads all but the audit log and access. Blocks and unblocks, changes lists, declares VMs.',
-    billing: 'Blocks and unblocks VMs and accounts for the reason unpaid, and sets who owns a VM.', auditor: 'Reads what a viewer reads, with notes; also the audit log and who has access. Changes nothing.',
-    admin: 'Reads and changes everything: also protected addresses, settings, tokens and users.', metrics: 'Reads /metrics only.', reporter: 'Submits abuse reports, and reads nothing. For the mail server.',
-  },
   vms: {
     otherReasons: 'It is blocked for another reason than unpaid. An operator knows more.',
     search: 'Search name, address, MAC, owner', node: 'Node', allNodes: 'All nodes', state: 'Status', allStates: 'Any status', restriction: 'Blocked', anyRestriction: 'All VMs', blocked: 'blocked', free: 'not blocked', pendingBlock: 'block scheduled', owner: 'Account',
@@ -436,11 +429,6 @@ export const en = {
     search: 'Search accounts', empty: 'No accounts yet', emptyMore: 'An account appears as soon as a VM or an app has it as its owner. Billing sets that, or Edit on the page of a VM.',
     use: 'Monthly usage', incidents: 'Active incidents',
     noVMs: 'No VM has this owner.', services: 'Apps',
-  },
-  customer: {
-    title: 'Customer page', more: 'Whoever has the signed URL sees what is restricted and why, without a login.', make: 'Create a signed URL', until: 'Valid until',
-    revoke: 'Revoke all signed URLs', revokeAsk: 'All signed URLs of this account stop working, also those in notifications that were sent.', revoked: 'The signed URLs are revoked.',
-    name: 'Company name', contact: 'Support contact', days: 'Signed URL lifetime (days)',
   },
   needs: {
     quiet: 'No active alerts.', lastIncident: (at: string) => `No incident since ${at}.`, past: 'Activity', more: (n: number) => `and ${n} more`,

@@ -2,6 +2,7 @@
   import { tick } from 'svelte';
   import { send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
+  import { scopeTexts } from '../../texts/scopes';
   import { fleet, logout } from '../../lib/state.svelte';
   import { ui } from '../../lib/ui.svelte';
   import { consequences } from '../../texts/consequences';
@@ -34,7 +35,7 @@
   </header>
   <dl class="facts body">
     <dt>{t().access.name}</dt><dd><Name text={called(who?.actor ?? '')} /></dd>
-    <dt>{t().user.scope}</dt><dd><strong>{who?.scope}</strong> <span class="muted">{who ? t().scopes[who.scope] : ''}</span></dd>
+    <dt>{t().user.scope}</dt><dd><strong>{who?.scope}</strong> <span class="muted">{who ? scopeTexts()[who.scope] : ''}</span></dd>
     {#if who?.session}<dt>{t().access.since}</dt><dd><Time at={who.session.created_at} /> · <Name text={who.session.from} /></dd><dt>{t().access.expires}</dt><dd><Time at={who.session.expires_at} relative /></dd>{/if}
     {#if who?.session && who.actor.startsWith('user:')}<dt>{t().codes.title}</dt><dd>{#if who.codes_since}{t().codes.since} <Time at={who.codes_since} />{:else}{t().codes.none}{/if}</dd>{/if}
   </dl>

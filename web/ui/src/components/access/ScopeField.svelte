@@ -1,5 +1,6 @@
 <script lang="ts">
   import { t } from '../../lib/i18n.svelte';
+  import { scopeTexts } from '../../texts/scopes';
   import type { Scope } from '../../lib/types';
   let { scope = $bindable(), token = false }: { scope: Scope; /** Tokens have more scopes. */ token?: boolean } = $props();
   const forPrograms: Scope[] = ['reporter', 'blocker'];
@@ -9,5 +10,5 @@
 <fieldset class="field">
   <legend class="label">{t().user.scope}</legend>
   <div class="seg">{#each all as s (s)}<label><input type="radio" name="scope" value={s} bind:group={scope} /><span>{s}</span></label>{/each}</div>
-  <span class="hint">{t().scopes[scope]}</span>
+  <span class="hint">{scopeTexts()[scope]}</span>
 </fieldset>

@@ -1,16 +1,16 @@
 <script lang="ts">
   // Makes a link to the customer's own page, and revokes all links of the account.
   import { path, send } from '../../lib/api';
-  import { t } from '../../lib/i18n.svelte';
   import { fleet } from '../../lib/state.svelte';
   import type { Link } from '../../lib/types';
   import { ui } from '../../lib/ui.svelte';
+  import { customerLinkTexts } from '../../texts/customerLink';
   import Ask from '../forms/Ask.svelte';
   import Copy from '../common/Copy.svelte';
   import Do from '../forms/Do.svelte';
   import Time from '../common/Time.svelte';
   let { account }: { account: string } = $props();
-  const texts = $derived(t().customer);
+  const texts = $derived(customerLinkTexts());
   let link = $state.raw<Link | null>(null);
   let revoking = $state(false);
   const make = () => send<Link>('POST', path('accounts', account, 'links')).then((made) => (link = made), (e) => ui.fail(e));

@@ -68,7 +68,15 @@
           {#each live.value.cutting.slice(0, maxObstacles) as b (b.id)}
             <p class="row">
               <span class="grow">{b.id} <TargetName target={b.target} name={b.vm_name} />: {summaryOf(b)}</span>
-              <Lift id={b.id} shape={b.shape} reason={b.reason} target={b.target} by_support={b.by_support} subject={request.subject.prefix ?? ''} small />
+              <Lift
+                id={b.id}
+                shape={b.shape}
+                reason={b.reason}
+                target={b.target}
+                by_support={b.by_support}
+                subject={request.subject.prefix ?? ''}
+                small
+              />
             </p>
           {/each}
         </div>

@@ -20,7 +20,9 @@
   }
 </script>
 
-<Do look={small ? 'small' : ''} scope={bySupport ? 'support' : 'operator'} label={`${word} ${id}`} onclick={() => void open()}><Icon name="edit" />{word}</Do>
+<Do look={small ? 'small' : ''} scope={bySupport ? 'support' : 'operator'} label={`${word} ${id}`} onclick={() => void open()}
+  ><Icon name="edit" />{word}</Do
+>
 {#if block}
   <FilterDialog target={block.target} field={block.from ? 'from' : 'except_from'} earlier={block} edits onclose={() => (block = null)} />
 {/if}

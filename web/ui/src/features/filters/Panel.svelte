@@ -72,7 +72,14 @@
           {#if row.applies}<AddExemption block={{ id: row.block, effect: row.effect }} {subject} look="small" />{/if}
         {:else if account || row.target.to_vm}
           <EditFilter id={row.block} bySupport={row.by_support} small />
-          <Lift id={row.block} shape={row.effect.shape} reason={row.reason} by_support={row.by_support} state={row.starts_at ? 'pending' : 'active'} small />
+          <Lift
+            id={row.block}
+            shape={row.effect.shape}
+            reason={row.reason}
+            by_support={row.by_support}
+            state={row.starts_at ? 'pending' : 'active'}
+            small
+          />
         {/if}
       </div>
     {:else}
