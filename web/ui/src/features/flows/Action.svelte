@@ -3,12 +3,12 @@
   import Do from '../../components/forms/Do.svelte';
   import Lift from '../../components/unblock/Lift.svelte';
   import { short } from '../../lib/text';
-  import type { Block, Flow, Scope } from '../../lib/types';
+  import type { Block, Flow } from '../../lib/types';
   import AddExemption from '../exemptions/AddExemption.svelte';
   import FilterDialog from '../filters/FilterDialog.svelte';
   import { flowTexts } from './texts';
   /** block is the one that decides about the flow. */
-  let { vm, flow, block, scope }: { vm: string; flow: Flow; block: Block | undefined; scope: Scope } = $props();
+  let { vm, flow, block }: { vm: string; flow: Flow; block: Block | undefined } = $props();
   const texts = $derived(flowTexts());
   const address = $derived({ prefix: flow.remote });
   const incoming = $derived(flow.direction === 'in');
@@ -30,7 +30,7 @@
   {#if prefixes?.length === 0}
     <Lift {...block} small />
   {:else}
-    <Do look="small" {scope} onclick={() => (editing = prefixes ? { ...block, [field]: { prefixes } } : block)}>{texts.letIn}</Do>
+    <Do look="small" scope="support" onclick={() => (editing = prefixes ? { ...block, [field]: { prefixes } } : block)}>{texts.letIn}</Do>
   {/if}
 {:else if block?.target.all_vms}
   <AddExemption
@@ -42,7 +42,7 @@
 {:else if banned || (incoming && block?.shape === 'gate')}
   <AddExemption subject={address} duration="1d" look="small" text={texts.letIn} letsIn />
 {/if}
-{#if getsIn}<Do look="small" {scope} onclick={() => (adding = true)}>{texts.keepOut}</Do>{/if}
+{#if getsIn}<Do look="small" scope="support" onclick={() => (adding = true)}>{texts.keepOut}</Do>{/if}
 
 {#if adding}<FilterDialog target={{ to_vm: vm }} field="from" sender={flow.remote} onclose={() => (adding = false)} />{/if}
 {#if editing}<FilterDialog target={editing.target} {field} earlier={editing} edits onclose={() => (editing = null)} />{/if}

@@ -9,13 +9,11 @@
   import { href } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { bytes, num, visible } from '../../lib/text';
-  import type { Block, Flow, FlowTotal, Flows, Scope } from '../../lib/types';
+  import type { Block, Flow, FlowTotal, Flows } from '../../lib/types';
   import Action from './Action.svelte';
   import { flowTexts, verdictText } from './texts';
   let { vm }: { vm: string } = $props();
   const texts = $derived(flowTexts());
-  const role: string = $derived(fleet.who?.scope ?? '');
-  const scope = $derived((role === 'support' ? role : 'operator') as Scope);
   const lengths = [5, 15, 60];
   /** How long the node may need after a capture, in seconds. */
   const grace = 20;
@@ -75,7 +73,7 @@
   {/if}
 {/snippet}
 
-{#if fleet.sees(scope)}
+{#if fleet.sees('support')}
   <section class="panel" data-flows={shown?.flows.length}>
     <header><h2>{texts.title}</h2></header>
     <div class="body stack">
@@ -137,7 +135,7 @@
                 <td>{count(flow.packets)}</td>
                 <td>{bytes(flow.bytes)}</td>
                 <td title={visible(flow.why, 300)}>{@render verdict(flow)}</td>
-                <td><Action {vm} {flow} {scope} block={blocks.value?.find((b) => b.id === flow.block)} /></td>
+                <td><Action {vm} {flow} block={blocks.value?.find((b) => b.id === flow.block)} /></td>
               </tr>
             {/each}
           </tbody>
