@@ -1,4 +1,5 @@
 import { t } from '../../lib/i18n.svelte';
+import { customerLinkTexts } from '../../texts/customerLink';
 import { settingsTexts } from './texts';
 
 export interface Field {
@@ -28,7 +29,8 @@ export interface Section {
 /** Returns the forms of the page Settings, in the present language. */
 export function sections() {
   const { sections: headings, fields: f, spoofingModes, sameness } = settingsTexts();
-  const { settings, customer, unblock, upgrade } = t();
+  const { settings, unblock, upgrade } = t();
+  const customer = customerLinkTexts();
   const section = (id: keyof typeof headings, fields: Field[]): Section => ({ id, ...headings[id], fields });
   const suspension = section('suspension', [
     { id: 's-title', key: 'title', type: 'text', label: settings.title, optional: true },
