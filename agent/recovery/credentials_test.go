@@ -176,7 +176,7 @@ func TestWithoutANewerStateStaffWaitAndBillingIsNamed(t *testing.T) {
 	for _, u := range Credentials(nil, backup.view(), backup.view().Time()).Unconfirmed {
 		got = append(got, fmt.Sprint(u.Name, "=", u.Billing))
 	}
-	if want := "admin=false cron=true operator=false replaced=false spam=false"; strings.Join(got, " ") != want {
+	if want := "admin=false cron=true operator=false replaced=false spam=false support=false"; strings.Join(got, " ") != want {
 		t.Errorf("these wait, with whether they report for billing: %q, want %q", got, want)
 	}
 }
