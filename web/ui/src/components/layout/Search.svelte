@@ -116,7 +116,7 @@
 <div class="search" bind:this={box} onfocusout={(e) => { if (!box.contains(e.relatedTarget as Node | null)) open = false; }}>
   <Icon name="search" />
   <input
-    bind:this={input} bind:value={q} id="search" type="search" placeholder={t().search.placeholder} aria-label={t().search.label} autocomplete="off" spellcheck="false" maxlength="255"
+    bind:this={input} bind:value={q} id="search" type="search" placeholder={fleet.isSupport ? t().search.label : t().search.placeholder} aria-label={t().search.label} autocomplete="off" spellcheck="false" maxlength="255"
     role="combobox" aria-expanded={open && q.trim() !== ''} aria-controls="search-hits" aria-autocomplete="list" aria-activedescendant={open && at < commands.length + hits.length ? `hit-${at}` : undefined}
     onfocus={() => (open = true)} oninput={() => (open = true)} onkeydown={key} onpaste={(e) => void paste(e)} />
   <kbd aria-hidden="true">/</kbd>
