@@ -86,7 +86,7 @@ func TestBootLoadsTheRestrictionsOfEveryRelease(t *testing.T) {
 					t.Errorf("%s names guest1, or an interface from before the boot:\n%s", table, rules)
 				}
 			}
-			if slices.Contains([]string{"format-18", "0.11", "format-19"}, release) {
+			if slices.Contains([]string{"format-18", "0.11", "format-19", "format-20"}, release) {
 				rules := ns.Run("nft", "list", "table", "bridge", "palisade_peers")
 				if !strings.Contains(rules, "ip saddr 198.18.20.7") || !strings.Contains(rules, restricted) ||
 					!strings.Contains(rules, "198.18.22.0") {

@@ -1238,6 +1238,7 @@ export interface components {
             at: string;
             by: string;
             destination?: string;
+            measuring_until?: string;
             rate: number;
             until?: string;
         };
