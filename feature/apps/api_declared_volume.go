@@ -65,7 +65,7 @@ func (c *volumeChange) impliedFolders(ctx context.Context, named []string) []str
 	})
 }
 
-// chooseAutomatic sets c.automatic and c.unsaved for a volume that has these folders in any case.
+// chooseAutomatic sets c.automatic, c.unlinked and c.unsaved for a volume that has these folders in any case.
 func (c *volumeChange) chooseAutomatic(ctx context.Context, image string, folders []string) {
 	resolve, declared := c.resolver(ctx, image), c.declared(ctx, image)
 	earlier := c.declared(ctx, c.before.Image.Digest)
@@ -78,8 +78,13 @@ func (c *volumeChange) chooseAutomatic(ctx context.Context, image string, folder
 		if len(c.automatic) > state.MaxFolders { // the request is refused
 			return
 		}
-		declined := covers(earlier, folder) && !covers(c.unsaved, folder) || slices.ContainsFunc(folders, isPart)
-		if !declined && !keeps(slices.Concat(folders, c.automatic), folder, resolve) {
+		if keeps(slices.Concat(folders, c.automatic), folder, resolve) || slices.ContainsFunc(folders, isPart) {
+			continue
+		}
+		switch declined := covers(earlier, folder) && !covers(c.unsaved, folder); {
+		case keeps(c.before.AllFolders(), folder, c.resolver(ctx, c.before.Image.Digest)):
+			c.automatic, c.unlinked = append(c.automatic, folder), append(c.unlinked, folder)
+		case !declined:
 			c.automatic = append(c.automatic, folder)
 		}
 	}

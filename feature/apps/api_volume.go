@@ -72,7 +72,9 @@ func (c *volumeChange) changeVolume(ctx context.Context, a *state.App, b *apityp
 	}
 	changeCopies(a, b)
 	// A new image comes with a new disk, so an automatic folder hides nothing that would have stayed.
-	hidden := slices.DeleteFunc(hiddenFolders(c.view, &before, a), func(folder string) bool { return slices.Contains(c.automatic, folder) })
+	hidden := slices.DeleteFunc(hiddenFolders(c.view, &before, a), func(folder string) bool {
+		return slices.Contains(c.automatic, folder) && !slices.Contains(c.unlinked, folder)
+	})
 	switch why := a.VolumeFault(state.MaxVolumeBytes, before.AllFolders()); {
 	case asked.Path == "" && len(b.VolumeFolders) > 0:
 		return api.RefuseField("body.volume_folders", nil, "needs volume.path, the first folder")

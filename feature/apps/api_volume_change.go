@@ -28,6 +28,7 @@ type volumeChange struct {
 	before state.App
 
 	automatic []string // the folders that the request adds because the image declares them
+	unlinked  []string // those of them that are in the volume so far, through a link that the new image lacks
 	unsaved   []string // the folders that the present image declares, and whose data the request deletes
 	warnings  []apitypes.AppWarning
 
