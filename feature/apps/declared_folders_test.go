@@ -6,6 +6,8 @@ import (
 
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
 	"github.com/palisade/palisade/feature/apps/internal/state"
+	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/apitest"
 )
 
 func TestAFolderThatWasKeptThroughALinkIsNotDropped(t *testing.T) {
@@ -20,5 +22,24 @@ func TestAFolderThatWasKeptThroughALinkIsNotDropped(t *testing.T) {
 	withoutLink.DiscardFiles = true
 	if a := h.put(withoutLink); !slices.Equal(a.Volume.Automatic, []string{"/db", "/db/data"}) {
 		t.Errorf("without the link, the automatic folders are %q", a.Volume.Automatic)
+	}
+}
+
+func TestAChoiceWithoutAnImageLeavesIgnoredFoldersToTheNextOne(t *testing.T) {
+	h := runSite(t, apitest.NewUpgraded(t, fsm.Floor), apitypes.AppRequest{})
+	stored, _ := state.Apps.Object(h.b.View(), "shop")
+	ignored, _ := state.Apps.Decode(stored) // as 0.11 has stored an update to an image with another folder
+	ignored.Image, _, _ = h.b.images.Describe(t.Context(), h.upload("/www /uploads"))
+	ignored.Version++
+	h.b.Apply(state.Apps.Put("shop", ignored, stored))
+	h.settle()
+	h.b.Apply(fsm.FinishUpgrade{Format: fsm.Format})
+
+	h.put(apitypes.AppRequest{ImageFiles: state.ImageFilesKeep})
+	next := apitypes.AppRequest{Image: h.upload("/www /uploads", "version", "3")}
+	h.refuses(next, 422, `VOLUME "/uploads"`)
+	next.DiscardFiles = true
+	if a := h.put(next); !slices.Equal(a.Volume.Automatic, []string{"/uploads", "/www"}) {
+		t.Errorf("the automatic folders are %q", a.Volume.Automatic)
 	}
 }

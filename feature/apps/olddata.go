@@ -28,3 +28,9 @@ func (c *volumeChange) ignoredFolders(ctx context.Context, declared []string) []
 		return keeps(c.before.AllFolders(), folder, resolve) || covers(c.declared(ctx, c.oldestImage()), folder)
 	})
 }
+
+// leavesIgnoredFolders reports whether the app has ignoredFolders that the request does not deal with, because it has no new image. Once
+// the policy is recorded, they would count as declined.
+func (c *volumeChange) leavesIgnoredFolders(ctx context.Context) bool {
+	return len(c.unsaved) == 0 && len(c.ignoredFolders(ctx, c.declared(ctx, c.before.Image.Digest))) > 0
+}
