@@ -44,7 +44,7 @@ func VolumeLevel(folders []string, merge bool) int {
 	hasInner := func(outer string) bool {
 		return slices.ContainsFunc(folders, func(inner string) bool { return inner != outer && filetree.Within(inner, outer) })
 	}
-	if merge || slices.ContainsFunc(folders, hasInner) { // earlier hosts mount folders in any order
+	if merge && len(folders) > 0 || slices.ContainsFunc(folders, hasInner) { // earlier hosts mount folders in any order
 		return 6
 	}
 	return 0

@@ -217,3 +217,14 @@ func TestTemporaryFoldersGetNoVolume(t *testing.T) {
 		t.Error("the agreement also covers a folder with data")
 	}
 }
+
+func TestAnAppWithoutAVolumeRunsOnAnyHostWhateverItsChoice(t *testing.T) {
+	inMemory(t)
+	h := newVolumeHost(t, newBed(t))
+	h.level = hostapi.MinLevel
+	h.tell()
+	h.put(apitypes.AppRequest{Image: h.upload("", "code", "1"), ImageFiles: state.ImageFilesCopy})
+	if got := h.replicaOf("shop").read("/code"); got != "1" {
+		t.Errorf("the app has the code %q", got)
+	}
+}
