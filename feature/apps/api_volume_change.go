@@ -146,7 +146,7 @@ func (c *volumeChange) changePolicy(ctx context.Context, a *state.App, b *apityp
 	case pending != nil:
 		return nil
 	}
-	p.Failover = (failover || b.Failover == nil && p.Failover) && a.OnlyTemporary()
+	p.Failover = (failover || b.Failover == nil && p.Failover && !c.declaresMore(ctx, a)) && a.OnlyTemporary()
 	p.NoVolume = p.NoVolume || b.NoVolume
 	if b.ImageFiles != "" {
 		p.ImageFiles = b.ImageFiles
@@ -155,6 +155,13 @@ func (c *volumeChange) changePolicy(ctx context.Context, a *state.App, b *apityp
 		p.Recorded, p.Automatic = true, c.allAutomatic(ctx)
 	}
 	return c.checkHostLevel(ctx, a)
+}
+
+// declaresMore reports whether the request's image declares a folder for data that the present one does not. That folder may lie in a
+// temporary one, as /var/cache/db does.
+func (c *volumeChange) declaresMore(ctx context.Context, a *state.App) bool {
+	earlier := c.declared(ctx, c.before.Image.Digest)
+	return slices.ContainsFunc(c.declared(ctx, a.Image.Digest), func(folder string) bool { return !covers(earlier, folder) })
 }
 
 // allAutomatic returns the automatic folders that the volume has after the request.

@@ -43,3 +43,15 @@ func TestAChoiceWithoutAnImageLeavesIgnoredFoldersToTheNextOne(t *testing.T) {
 		t.Errorf("the automatic folders are %q", a.Volume.Automatic)
 	}
 }
+
+func TestAgreeingToFailOverCoversNoFolderForData(t *testing.T) {
+	inMemory(t)
+	h := newVolumeHost(t, newBed(t))
+	h.put(apitypes.AppRequest{Image: h.upload(""), Volume: &state.VolumeSpec{Path: "/var/cache"}, Failover: new(true)})
+	if a := h.put(apitypes.AppRequest{Image: h.upload("/var/cache")}); !a.Volume.Failover {
+		t.Error("an image without data has ended the agreement")
+	}
+	if a := h.put(apitypes.AppRequest{Image: h.upload("/var/cache/db")}); a.Volume.Failover {
+		t.Error("the agreement also covers the folder that the new image declares")
+	}
+}
