@@ -8,15 +8,22 @@ import (
 	"strings"
 )
 
-const maxLinks = 40 // as in the kernel
+const (
+	maxLinks = 40 // as in the kernel
+	// maxLookupBytes limits the sum of the paths that one call looks up. It is enough for the deepest path that the kernel allows.
+	maxLookupBytes = 8 << 20
+)
 
 // Resolve follows the symbolic links in a path as a container does: a link to /run leads to the container's own /run. The result is
 // absolute and clean, and need not exist. readlink gets such a path, and returns false unless it is a link.
 func Resolve(name string, readlink func(name string) (target string, isLink bool)) (string, error) {
 	todo, done := strings.Split(name, "/"), "/"
-	for links := 0; len(todo) > 0; {
+	for links, lookupBytes := 0, 0; len(todo) > 0; {
 		next := path.Join(done, todo[0])
 		todo = todo[1:]
+		if lookupBytes += len(next); lookupBytes > maxLookupBytes {
+			return "", fmt.Errorf("the links in %.80q are too long", name)
+		}
 		if len(next) <= len(done) { // the part was "", "." or ".."
 			done = next
 			continue

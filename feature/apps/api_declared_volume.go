@@ -41,6 +41,9 @@ func (c *volumeChange) addDeclaredFolders(ctx context.Context, b *apitypes.AppRe
 		return errNotStored(b.Image)
 	case err != nil:
 		return err
+	case len(config.Volumes) > maxDeclaredFolders:
+		return api.RefuseField("body.no_volume", nil, "is needed, because the image declares more than %d folders; name those to keep with --volume",
+			maxDeclaredFolders)
 	case len(folders) == 0 && len(config.Volumes) > 0 && len(c.declared(ctx, b.Image)) == 0: // these settings are for temporary folders
 		b.Volume, b.DailyCopy, b.StopForCopy = nil, nil, nil
 	}

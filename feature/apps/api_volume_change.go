@@ -19,6 +19,9 @@ import (
 // readImagesFor is how long one request may read whole images. Clients wait 30 seconds for the answer.
 const readImagesFor = 20 * time.Second
 
+// maxDeclaredFolders limits the time for comparing an image's VOLUME instructions with each other.
+const maxDeclaredFolders = 100
+
 // volumeChange has what the steps of one request find out about an app's volume and its images.
 type volumeChange struct {
 	*service
@@ -33,13 +36,16 @@ type volumeChange struct {
 	warnings  []apitypes.AppWarning
 
 	trees    map[string]*image.Tree // by digest; nil for an image that can't be read
+	resolved map[imagePath]string   // the results of resolver
 	deadline time.Time
 }
+
+type imagePath struct{ digest, path string }
 
 // newVolumeChange begins the change of an app, which is nil if it is new.
 func (s *service) newVolumeChange(view *fsm.View, name string, a *state.App) *volumeChange {
 	c := &volumeChange{service: s, view: view, catalog: state.ReadApps(view, name), trees: map[string]*image.Tree{}}
-	c.deadline = time.Now().Add(readImagesFor)
+	c.resolved, c.deadline = map[imagePath]string{}, time.Now().Add(readImagesFor)
 	if a != nil {
 		c.before = *a
 	}
@@ -64,19 +70,23 @@ func (c *volumeChange) tree(ctx context.Context, digest string) *image.Tree {
 // resolver returns a function that follows the links of an image in a path, as far as that is possible.
 func (c *volumeChange) resolver(ctx context.Context, digest string) func(string) string {
 	return func(path string) string {
-		if tree := c.tree(ctx, digest); tree != nil {
-			if resolved, err := tree.Resolve(path); err == nil {
-				return resolved
+		key := imagePath{digest, path}
+		if _, known := c.resolved[key]; !known {
+			c.resolved[key] = path
+			if tree := c.tree(ctx, digest); tree != nil {
+				if resolved, err := tree.Resolve(path); err == nil {
+					c.resolved[key] = resolved
+				}
 			}
 		}
-		return path
+		return c.resolved[key]
 	}
 }
 
 // declared returns the folders for data that an image declares; none if it can't be read.
 func (c *volumeChange) declared(ctx context.Context, digest string) []string {
 	_, config, _ := c.images.Describe(ctx, digest)
-	return state.DataFolders(config.Volumes, c.resolver(ctx, digest))
+	return state.DataFolders(config.Volumes[:min(len(config.Volumes), maxDeclaredFolders)], c.resolver(ctx, digest))
 }
 
 // oldestImage returns the first image of the app that the fleet still knows.

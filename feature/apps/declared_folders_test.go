@@ -1,7 +1,9 @@
 package apps
 
 import (
+	"fmt"
 	"slices"
+	"strings"
 	"testing"
 
 	"github.com/palisade/palisade/feature/apps/internal/apitypes"
@@ -54,4 +56,17 @@ func TestAgreeingToFailOverCoversNoFolderForData(t *testing.T) {
 	if a := h.put(apitypes.AppRequest{Image: h.upload("/var/cache/db")}); a.Volume.Failover {
 		t.Error("the agreement also covers the folder that the new image declares")
 	}
+}
+
+func TestAnImageCanDeclareOnlySoManyFolders(t *testing.T) {
+	inMemory(t)
+	h, folders := newVolumeHost(t, newBed(t)), []string{"/data"}
+	for i := 1; i < 100; i++ {
+		folders = append(folders, fmt.Sprint("/data/", i))
+	}
+	h.put(apitypes.AppRequest{Image: h.upload(strings.Join(folders, " "))})
+	tooMany := apitypes.AppRequest{Image: h.upload(strings.Join(folders, " ") + " /data/more")}
+	h.refuses(tooMany, 422, "more than 100 folders")
+	tooMany.NoVolume = true
+	h.put(tooMany)
 }
