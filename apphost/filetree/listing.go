@@ -126,14 +126,17 @@ func (l Listing) Encode() []byte {
 const (
 	heading         = "in"
 	maxListingBytes = 128 << 20
+	maxListingLines = 1_500_000 // enough for the files of two images; a listing can come from a customer's archive
 )
 
 // Decode reads what Listing.Encode has written.
-func Decode(r io.Reader) (Listing, error) {
+func Decode(r io.Reader) (Listing, error) { return decode(r, maxListingLines) }
+
+func decode(r io.Reader, linesLeft int) (Listing, error) {
 	limited := &io.LimitedReader{R: r, N: maxListingBytes}
 	listing, lines := Listing{}, bufio.NewScanner(limited)
 	var files Files
-	for lines.Scan() {
+	for ; linesLeft >= 0 && lines.Scan(); linesLeft-- {
 		var word, name string
 		switch _, err := fmt.Sscanf(lines.Text(), "%s %q", &word, &name); {
 		case err == nil && word == heading:
@@ -145,7 +148,7 @@ func Decode(r io.Reader) (Listing, error) {
 			return nil, fmt.Errorf("the list of the image's files is damaged at %.80q", lines.Text())
 		}
 	}
-	if limited.N == 0 {
+	if limited.N == 0 || linesLeft < 0 {
 		return nil, errors.New("the list of the image's files is too long")
 	}
 	return listing, lines.Err()
