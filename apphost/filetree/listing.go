@@ -13,6 +13,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 )
 
 // Fingerprint is equal for files with the same type and content. Times and owners don't count, because each build may change them.
@@ -24,13 +25,19 @@ const (
 	Unknown Fingerprint = "unknown" // differs from that of every file
 )
 
+type copyBuffer [32 << 10]byte
+
+var copyBuffers = sync.Pool{New: func() any { return new(copyBuffer) }}
+
 // OfFile returns the fingerprint of a regular file.
 func OfFile(mode fs.FileMode, content io.Reader) (Fingerprint, error) {
 	kind, sum := "file:", sha256.New()
 	if mode&0o111 != 0 {
 		kind = "program:"
 	}
-	_, err := io.Copy(sum, content)
+	buffer, _ := copyBuffers.Get().(*copyBuffer)
+	defer copyBuffers.Put(buffer)
+	_, err := io.CopyBuffer(sum, content, buffer[:])
 	return Fingerprint(kind + hex.EncodeToString(sum.Sum(nil)[:16])), err
 }
 
