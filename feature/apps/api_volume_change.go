@@ -16,9 +16,6 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// readImagesFor is how long one request may read whole images. Clients wait 30 seconds for the answer.
-const readImagesFor = 20 * time.Second
-
 // maxDeclaredFolders limits the time for comparing an image's VOLUME instructions with each other.
 const maxDeclaredFolders = 100
 
@@ -37,7 +34,9 @@ type volumeChange struct {
 
 	trees    map[string]*image.Tree // by digest; nil for an image that can't be read
 	resolved map[imagePath]string   // the results of resolver
-	deadline time.Time
+	deadline time.Time              // for reading images
+	waited   bool                   // other requests have taken a part of that time
+	busy     bool                   // an image was not read for that reason
 }
 
 type imagePath struct{ digest, path string }
@@ -45,26 +44,11 @@ type imagePath struct{ digest, path string }
 // newVolumeChange begins the change of an app, which is nil if it is new.
 func (s *service) newVolumeChange(view *fsm.View, name string, a *state.App) *volumeChange {
 	c := &volumeChange{service: s, view: view, catalog: state.ReadApps(view, name), trees: map[string]*image.Tree{}}
-	c.resolved, c.deadline = map[imagePath]string{}, time.Now().Add(readImagesFor)
+	c.resolved, c.deadline = map[imagePath]string{}, time.Now().Add(s.imageReadTime)
 	if a != nil {
 		c.before = *a
 	}
 	return c
-}
-
-// tree returns the files of an image, or nil if they can't be read in time.
-func (c *volumeChange) tree(ctx context.Context, digest string) *image.Tree {
-	if tree, known := c.trees[digest]; known || digest == "" {
-		return tree
-	}
-	ctx, cancel := context.WithDeadline(ctx, c.deadline)
-	defer cancel()
-	tree, err := c.images.Tree(ctx, digest)
-	if err != nil {
-		c.node.Log.Info("the files of an image could not be read", "image", digest, "error", err)
-	}
-	c.trees[digest] = tree
-	return tree
 }
 
 // resolver returns a function that follows the links of an image in a path, as far as that is possible.
@@ -135,7 +119,10 @@ func (c *volumeChange) store(
 	if err := cmp.Or(checkFields(a), c.changePolicy(ctx, a, b)); err != nil {
 		return nil, err
 	}
-	if err := c.checkImageFiles(ctx, a); err != nil {
+	switch err := c.checkImageFiles(ctx, a); {
+	case c.busy: // a guess about the volume's files would be stored for good
+		return nil, api.Refuse(wire.CodeNotReady, "this node is too busy to compare the app's images; try again")
+	case err != nil:
 		return nil, err
 	}
 	out, err := c.storeApp(ctx, f, in, a)

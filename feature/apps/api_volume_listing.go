@@ -4,11 +4,47 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"time"
 
 	"github.com/palisade/palisade/apphost/filetree"
 	"github.com/palisade/palisade/apphost/hostapi"
+	"github.com/palisade/palisade/apphost/image"
 	"github.com/palisade/palisade/feature/apps/internal/state"
 )
+
+const (
+	// defaultImageReadTime is how long one request may read whole images. Clients wait 30 seconds for the answer.
+	defaultImageReadTime = 20 * time.Second
+	// maxImageReads is how many images a node reads at once. Each takes a core, and up to 128 MiB.
+	maxImageReads = 3
+)
+
+// tree returns the files of an image, or nil if they can't be read in time.
+func (c *volumeChange) tree(ctx context.Context, digest string) *image.Tree {
+	if tree, known := c.trees[digest]; known || digest == "" {
+		return tree
+	}
+	ctx, cancel := context.WithDeadline(ctx, c.deadline)
+	defer cancel()
+	tree, err := c.readTree(ctx, digest)
+	if err != nil {
+		c.node.Log.Info("the files of an image could not be read", "image", digest, "error", err)
+		c.busy = c.busy || c.waited && ctx.Err() != nil
+	}
+	c.trees[digest] = tree
+	return tree
+}
+
+func (c *volumeChange) readTree(ctx context.Context, digest string) (*image.Tree, error) {
+	c.waited = c.waited || len(c.imageReads) == maxImageReads
+	select {
+	case c.imageReads <- struct{}{}:
+		defer func() { <-c.imageReads }()
+		return c.images.Tree(ctx, digest)
+	case <-ctx.Done():
+		return nil, ctx.Err()
+	}
+}
 
 // list returns the files of an image in these folders, or nil if they are unknown.
 func (c *volumeChange) list(ctx context.Context, digest string, folders []string) filetree.Listing {

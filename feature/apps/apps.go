@@ -44,6 +44,9 @@ type service struct {
 	wakeCleaner chan struct{} // the catalog has changed, or an image arrives
 	uploading   sync.Map      // has the accounts of the customers who send an image to this node now
 	hostUploads sync.Map      // see lockUpload
+
+	imageReads    chan struct{} // a semaphore for reading whole images
+	imageReadTime time.Duration // of each request
 }
 
 // New returns the feature.
@@ -105,6 +108,7 @@ func newService(n feature.Node, cfg *Config) *service {
 	s := &service{node: n, cfg: cfg, catalogs: state.NewCache(n, cfg.endpoints()), contacts: live.NewTracker(n)}
 	s.logs = logstore.New(filepath.Join(n.DataDir, "apps", "logs"))
 	s.images = imagestore.New(filepath.Join(n.DataDir, imagestore.Dir), n, cfg.MaxImageBytes)
+	s.imageReads, s.imageReadTime = make(chan struct{}, maxImageReads), defaultImageReadTime
 	s.wakeCleaner = s.catalogs.Subscribe()
 	s.images.Created = s.wakeCleaner
 	s.scheduler = scheduler.New(n, s.fleetLimits, s.catalogs, s.contacts)

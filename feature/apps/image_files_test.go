@@ -228,3 +228,31 @@ func TestAnAppWithoutAVolumeRunsOnAnyHostWhateverItsChoice(t *testing.T) {
 		t.Errorf("the app has the code %q", got)
 	}
 }
+
+func TestAnImageThatCannotBeComparedCountsAsChanged(t *testing.T) {
+	h := runSite(t, apitest.New(t), apitypes.AppRequest{})
+	h.b.imageReadTime = 0
+	h.refuses(apitypes.AppRequest{Image: h.site("2")}, 422, "could not be compared")
+	if a := h.put(apitypes.AppRequest{Image: h.site("2"), ImageFiles: state.ImageFilesKeep}); !hasWarning(a, apitypes.WarnFilesHidden) {
+		t.Error("the update has no warning")
+	}
+	h.serves("with keep", "1 mine")
+	h.put(apitypes.AppRequest{ImageFiles: state.ImageFilesCopy})
+	if h.serves("with copy", "2 default"); h.replicaOf("shop").copies != 1 {
+		t.Error("the files were replaced without a copy")
+	}
+}
+
+func TestABusyNodeDoesNotGuessWhichFilesHaveChanged(t *testing.T) {
+	h := runSite(t, apitest.New(t), apitypes.AppRequest{})
+	update := apitypes.AppRequest{Image: h.site("2"), ImageFiles: state.ImageFilesCopy}
+	h.b.imageReadTime = 0
+	for range maxImageReads {
+		h.b.imageReads <- struct{}{}
+	}
+	h.refuses(update, 503, "try again")
+	<-h.b.imageReads
+	h.b.imageReadTime = defaultImageReadTime
+	h.put(update)
+	h.serves("after the second attempt", "2 mine")
+}

@@ -54,7 +54,6 @@ type Store struct {
 
 	convert    func(context.Context, conversion) (converted, error)
 	converting chan struct{} // a semaphore
-	reading    chan struct{} // a semaphore for Tree
 
 	lock     sync.Mutex
 	fetching map[string]*fetch
@@ -64,7 +63,6 @@ type Store struct {
 func New(dir string, n feature.Node, largest int64) *Store {
 	i := &Store{dir: dir, node: n, largest: largest, free: freeBytes, fetching: map[string]*fetch{}}
 	i.convert, i.converting = i.convertInChild, make(chan struct{}, maxConversions)
-	i.reading = make(chan struct{}, maxTreeReads)
 	return i
 }
 

@@ -7,9 +7,6 @@ import (
 	"github.com/palisade/palisade/apphost/image"
 )
 
-// maxTreeReads is how many images a node reads at once for their trees. Each takes a core, and up to 128 MiB.
-const maxTreeReads = 3
-
 // Tree returns the files of an image. Like Open, it may fetch the file first.
 func (i *Store) Tree(ctx context.Context, digest string) (*image.Tree, error) {
 	file, err := i.Open(ctx, digest)
@@ -17,12 +14,6 @@ func (i *Store) Tree(ctx context.Context, digest string) (*image.Tree, error) {
 		return nil, err
 	}
 	defer file.Close()
-	select {
-	case i.reading <- struct{}{}:
-		defer func() { <-i.reading }()
-	case <-ctx.Done():
-		return nil, ctx.Err()
-	}
 	return image.ReadTree(ctx, file)
 }
 
