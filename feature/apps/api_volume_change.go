@@ -148,7 +148,7 @@ func (c *volumeChange) changePolicy(ctx context.Context, a *state.App, b *apityp
 	if b.ImageFiles != "" {
 		p.ImageFiles = b.ImageFiles
 	}
-	if a.Volume.Path != "" && (p.Recorded || c.comparesFiles(a) && (p.NoVolume || !c.leavesIgnoredFolders(ctx))) {
+	if a.Volume.Path != "" && (p.Recorded || c.comparesFiles(a)) {
 		p.Recorded, p.Automatic = true, c.allAutomatic(ctx)
 	}
 	return c.checkHostLevel(ctx, a)

@@ -70,3 +70,32 @@ func TestAnImageCanDeclareOnlySoManyFolders(t *testing.T) {
 	tooMany.NoVolume = true
 	h.put(tooMany)
 }
+
+func TestAnUpdateThatFindsNoRoomLeavesNoFolderToHideItsCode(t *testing.T) {
+	inMemory(t)
+	h := newVolumeHost(t, newBed(t))
+	h.put(apitypes.AppRequest{Image: h.upload("/data /uploads")})
+	next := h.upload("/data /uploads /app", "app/code", "2")
+	named := &state.VolumeSpec{Path: "/named"}
+	h.put(apitypes.AppRequest{Image: next, CPU: 60, Volume: named, DiscardFiles: true})
+	h.b.later(state.RoomFor)
+	h.settle()
+	if a := h.status(); a.Failed == nil || !slices.Equal(a.VolumeFolders, []string{"/named", "/uploads"}) ||
+		!slices.Equal(a.Volume.Automatic, []string{"/data", "/uploads"}) {
+		t.Errorf("the failure is %+v, the folders are %q, and the automatic ones %q", a.Failed, a.VolumeFolders, a.Volume.Automatic)
+	}
+	h.put(apitypes.AppRequest{Image: next})
+	if got := h.replicaOf("shop").read("/app/code"); got != "2" {
+		t.Errorf("after the second attempt, the app has the code %q", got)
+	}
+}
+
+func TestNamingAPartOfADeclaredFolderLastsThroughUpdates(t *testing.T) {
+	inMemory(t)
+	h := newVolumeHost(t, newBed(t))
+	h.put(apitypes.AppRequest{Image: h.upload("")})
+	h.put(apitypes.AppRequest{Image: h.upload("/db"), Volume: &state.VolumeSpec{Path: "/db/data"}, DiscardFiles: true})
+	if a := h.put(apitypes.AppRequest{Image: h.upload("/db", "version", "3")}); !hasWarning(a, apitypes.WarnFolderNotKept) {
+		t.Errorf("the app has the folders %q and the warnings %v", a.VolumeFolders, a.Warnings)
+	}
+}

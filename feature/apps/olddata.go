@@ -4,6 +4,8 @@ import (
 	"context"
 	"path"
 	"slices"
+
+	"github.com/palisade/palisade/apphost/filetree"
 )
 
 // inferAutomatic returns the automatic folders of a volume from before state.FormatVolumePolicy: those that the app's first or present
@@ -18,19 +20,17 @@ func (c *volumeChange) inferAutomatic(ctx context.Context) []string {
 }
 
 // ignoredFolders returns which of the folders that the present image declares are not kept only because they came with an update under
-// 0.11. If the first image has declared one too, the customer has declined it.
+// 0.11. The customer has declined one if the first image has declared it too, or by naming a part of it since then.
 func (c *volumeChange) ignoredFolders(ctx context.Context, declared []string) []string {
-	if c.before.Policy.Recorded || c.before.Backs != 1 {
+	if c.before.Backs != 1 {
 		return nil
 	}
-	resolve := c.resolver(ctx, c.before.Image.Digest)
+	resolve, policy := c.resolver(ctx, c.before.Image.Digest), c.before.Policy
 	return slices.DeleteFunc(slices.Clone(declared), func(folder string) bool {
-		return keeps(c.before.AllFolders(), folder, resolve) || covers(c.declared(ctx, c.oldestImage()), folder)
+		isNamedPart := func(part string) bool {
+			return policy.Recorded && !slices.Contains(policy.Automatic, part) && filetree.Within(resolve(part), resolve(folder))
+		}
+		return keeps(c.before.AllFolders(), folder, resolve) || slices.ContainsFunc(c.before.AllFolders(), isNamedPart) ||
+			covers(c.declared(ctx, c.oldestImage()), folder)
 	})
-}
-
-// leavesIgnoredFolders reports whether the app has ignoredFolders that the request does not deal with, because it has no new image. Once
-// the policy is recorded, they would count as declined.
-func (c *volumeChange) leavesIgnoredFolders(ctx context.Context) bool {
-	return len(c.unsaved) == 0 && len(c.ignoredFolders(ctx, c.declared(ctx, c.before.Image.Digest))) > 0
 }

@@ -2,6 +2,7 @@ package scheduler
 
 import (
 	"cmp"
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/apphost/hostapi"
@@ -58,10 +59,25 @@ func (p *plan) promoteOrRollBack(a *state.App) {
 	}
 	reverted := *a
 	reverted.ReturnTo(r)
+	p.dropUnusedFolders(&reverted)
 	reverted.StopFirst = a.StopFirst // the versions stay apart on the way back, too
 	reverted.Newest, reverted.Failed = a.Version, failure
 	// This replaces what was planned for the failed version.
 	p.ops[a.ID] = []fsm.Op{state.Apps.Put(a.ID, reverted, a.Stored)}
+}
+
+// dropUnusedFolders removes the automatic folders of a failed version that its host was never given. They would begin with the files of
+// the earlier image, and then hide those of the new one at the next attempt.
+func (p *plan) dropUnusedFolders(a *state.App) {
+	place, automatic := p.Places[p.VolumeOf(a).Place], a.Policy.Automatic
+	if place == nil {
+		return
+	}
+	unused := func(folder string) bool {
+		return slices.Contains(automatic, folder) && folder != a.Volume.Path && !slices.Contains(place.Folders, folder)
+	}
+	a.Folders = slices.DeleteFunc(slices.Clone(a.Folders), unused)
+	a.Policy.Automatic = slices.DeleteFunc(slices.Clone(automatic), unused)
 }
 
 // forgetVersions deletes earlier releases of an app. They are numbered from 0, the newest first.
