@@ -82,7 +82,7 @@ func List(image *os.Root, folders []string) (Listing, error) {
 		return nil, err
 	}
 	for _, folder := range folders {
-		resolved, _ := ResolveIn(image, folder) // it has just succeeded
+		resolved, _ := ResolveIn(image, folder) // NewListing has resolved it without an error
 		if err := walk(image, resolved, add); err != nil && !errors.Is(err, fs.ErrNotExist) {
 			return nil, err
 		}

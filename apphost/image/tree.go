@@ -34,7 +34,7 @@ const (
 type Tree struct {
 	root  *node
 	layer int // the one that is being read
-	left  int // bytes
+	left  int // bytes of memory that it may still take
 }
 
 type node struct {

@@ -42,8 +42,8 @@ func (c *volumeChange) addDeclaredFolders(ctx context.Context, b *apitypes.AppRe
 	case err != nil:
 		return err
 	case len(config.Volumes) > maxDeclaredFolders:
-		return api.RefuseField("body.no_volume", nil, "is needed, because the image declares more than %d folders; name those to keep with --volume",
-			maxDeclaredFolders)
+		return api.RefuseField("body.no_volume", nil,
+			"is needed, because the image declares more than %d folders; name those to keep with --volume", maxDeclaredFolders)
 	case len(folders) == 0 && len(config.Volumes) > 0 && len(c.declared(ctx, b.Image)) == 0: // these settings are for temporary folders
 		b.Volume, b.DailyCopy, b.StopForCopy = nil, nil, nil
 	}
@@ -68,7 +68,7 @@ func (c *volumeChange) impliedFolders(ctx context.Context, named []string) []str
 	})
 }
 
-// chooseAutomatic sets c.automatic, c.unlinked and c.unsaved for a volume that has these folders in any case.
+// chooseAutomatic decides which of an image's declared folders to add to the given ones. It sets c.automatic, c.unlinked and c.unsaved.
 func (c *volumeChange) chooseAutomatic(ctx context.Context, image string, folders []string) {
 	resolve, declared := c.resolver(ctx, image), c.declared(ctx, image)
 	earlier := c.declared(ctx, c.before.Image.Digest)

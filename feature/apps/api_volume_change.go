@@ -19,7 +19,7 @@ import (
 // maxDeclaredFolders limits the time for comparing an image's VOLUME instructions with each other.
 const maxDeclaredFolders = 100
 
-// volumeChange has what the steps of one request find out about an app's volume and its images.
+// volumeChange is the state that the steps of one request share about an app's volume and its images.
 type volumeChange struct {
 	*service
 	view    *fsm.View

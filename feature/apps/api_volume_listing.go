@@ -59,7 +59,7 @@ func (c *volumeChange) list(ctx context.Context, digest string, folders []string
 	return listing
 }
 
-// seed returns VolumePolicy.Seed for all folders. Those whose files are unknown are nil.
+// seed returns the image files with which each folder began; nil for a folder whose files are unknown. See VolumePolicy.Seed.
 func (c *volumeChange) seed(ctx context.Context, folders []string) filetree.Listing {
 	seed := filetree.Listing{}
 	if stored := c.before.Policy.Seed; stored.Digest != "" {
@@ -86,7 +86,7 @@ func (c *volumeChange) seed(ctx context.Context, folders []string) filetree.List
 	return seed
 }
 
-// storeSeed sets VolumePolicy.Seed. Without a file in any folder, it needs none.
+// storeSeed sets VolumePolicy.Seed. It stores nothing as long as no image has had a file in these folders.
 func (c *volumeChange) storeSeed(a *state.App, known, wanted filetree.Listing, added []string) error {
 	seed, needed := filetree.Listing{}, a.Policy.Seed.Digest != ""
 	for _, folder := range a.AllFolders() {

@@ -107,7 +107,7 @@ type Volume struct {
 	MoveFailed bool          `json:"move_failed,omitempty"` // the job Last was a move, and has failed
 	Kept       KeptVolume    `json:"kept,omitzero"`
 	Copies     VolumeCopies  `json:"copies,omitzero"`
-	// CopiedFor is the last VolumePolicy.CopyRequest that is settled.
+	// CopiedFor is the last VolumePolicy.CopyRequest whose copy has been made, or was not needed.
 	CopiedFor string `json:"copied_for,omitempty"`
 }
 
