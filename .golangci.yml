@@ -113,6 +113,10 @@ linters:
       - path: (agent/recovery/lost_record|state/harm/(cases|command|olddata)|customermail/effect)\.go
         text: ask for the block's shape
         linters: [forbidigo]
+      # by the limits of the role support, which apply to the senders of any shape,
+      - path: ^httpapi/api/support_filter\.go
+        text: instead of its modifiers
+        linters: [forbidigo]
       # and where the kind is only printed, or compared with what a user has typed.
       - source: 'string\([\w.]+\.Kind\)|%s'
         text: instead of its kind

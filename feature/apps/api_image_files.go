@@ -38,7 +38,7 @@ func (c *volumeChange) checkImageFiles(ctx context.Context, a *state.App) error 
 		a.Policy.Seed = hostapi.Image{}
 		return nil
 	}
-	old, folders, pending := c.before.AllFolders(), a.AllFolders(), c.upgradePending() != nil
+	old, folders, pending := c.before.AllFolders(), a.AllFolders(), c.upgradeIsPending()
 	added := slices.DeleteFunc(a.AllFolders(), func(folder string) bool { return slices.Contains(old, folder) })
 	wanted, seed := c.list(ctx, a.Image.Digest, folders), c.seed(ctx, folders)
 	present, merged := seed, c.mergedImage(a)

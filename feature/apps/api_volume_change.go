@@ -89,13 +89,15 @@ func (c *volumeChange) wasAutomatic(ctx context.Context) []string {
 	return c.inferAutomatic(ctx)
 }
 
-// upgradePending refuses what needs state.FormatVolumePolicy, until the fleet may store that.
-func (c *volumeChange) upgradePending() error {
+// needFinalUpgrade refuses what needs state.FormatVolumePolicy, until the fleet may store that.
+func (c *volumeChange) needFinalUpgrade() error {
 	if refused := c.view.ReadableFormat(fsm.PutObject{}, state.FormatVolumePolicy); refused != nil {
 		return problem(refused)
 	}
 	return nil
 }
+
+func (c *volumeChange) upgradeIsPending() bool { return c.needFinalUpgrade() != nil }
 
 // takeOver continues the change of a new app that reuses a kept volume as that of the stopped app.
 func (c *volumeChange) takeOver(a *state.App) {
@@ -135,12 +137,12 @@ func (c *volumeChange) store(
 // changePolicy applies a request to App.Policy.
 func (c *volumeChange) changePolicy(ctx context.Context, a *state.App, b *apitypes.AppRequest) error {
 	p, failover := &a.Policy, b.Failover != nil && *b.Failover
-	switch pending := c.upgradePending(); {
+	switch pending := c.upgradeIsPending(); {
 	case failover && !a.OnlyTemporary():
 		return api.RefuseField("body.failover", true, "is only for a volume that has nothing but temporary folders, such as /tmp")
-	case pending != nil && (failover || b.ImageFiles != "" || a.VolumeLevel() > 0):
-		return pending
-	case pending != nil:
+	case pending && (failover || b.ImageFiles != "" || a.VolumeLevel() > 0):
+		return c.needFinalUpgrade()
+	case pending:
 		return nil
 	}
 	p.Failover = (failover || b.Failover == nil && p.Failover && !c.declaresMore(ctx, a)) && a.OnlyTemporary()

@@ -115,7 +115,8 @@ func (v *visit) chartOf(line *wire.TrafficLine, title string) chart {
 	c := chart{Name: title, Zone: line.Zone, Days: v.chartDays(line.Days)}
 	c.Legend = [][2]string{{"counted", v.texts.Text("page_days_counted")}}
 	c.First, c.Last = c.Days[0].Date, c.Days[len(c.Days)-1].Date
-	c.Summary = v.texts.Text("page_days_total", "start", v.stamp(line.Start), "end", v.stamp(minTime(line.End, v.now)), "used", size(line.Used))
+	c.Summary = v.texts.Text("page_days_total", "start", v.stamp(line.Start), "end", v.stamp(minTime(line.End, v.now)),
+		"used", size(line.Used))
 	c.Summary += " " + v.texts.Text("page_days_"+line.Counts)
 	note := func(applies bool, key string, values ...string) {
 		if applies {

@@ -1,6 +1,8 @@
 package api
 
 import (
+	"time"
+
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/state/objects"
 )
@@ -19,3 +21,9 @@ var (
 
 // kindRequiredCodes has at most one object.
 var kindRequiredCodes = objects.Declare(objects.Spec[requiredCodes]{Name: "required-codes", Limit: 1})
+
+// kindSupportHour has one object for each login, under the shortHash of its actor. All nodes and sessions count in it.
+var kindSupportHour = objects.Declare(objects.Spec[supportHour]{
+	Name:      "support-hour",
+	Lifecycle: objects.Lifecycle{MaxAge: 2 * time.Hour},
+})

@@ -11,7 +11,6 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
-	"github.com/palisade/palisade/internal/state/objects"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
@@ -23,12 +22,6 @@ type supportHour struct {
 	// Changed has the time of the last change, by the shortHash of the customer. The names themselves could exceed the size of an object.
 	Changed map[string]time.Time `json:"changed"`
 }
-
-// kindSupportHour has one object for each login, under the shortHash of its actor. All nodes and sessions count in it.
-var kindSupportHour = objects.Declare(objects.Spec[supportHour]{
-	Name:      "support-hour",
-	Lifecycle: objects.Lifecycle{MaxAge: 2 * time.Hour},
-})
 
 func shortHash(name string) string {
 	sum := sha256.Sum256([]byte(name))

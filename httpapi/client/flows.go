@@ -10,7 +10,7 @@ import (
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
-// The documents of a capture.
+//nolint:revive // wire documents each of them
 type (
 	Flows       = wire.Flows
 	Flow        = wire.Flow
