@@ -194,3 +194,19 @@ func TestTimeToPayIsAPause(t *testing.T) {
 		}
 	})
 }
+
+func TestLettingAnAddressInIsNoChangeForTheRestOfItsList(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		b := newBed(t)
+		b.get("address=198.18.0.1", "root")
+		b.putList("feed", "203.0.113.0/24")
+		b.later(fsm.AddBlock{Target: fsm.Target{List: "feed"}, Reason: fsm.ReasonAttack})
+		before, _ := b.get("address=203.0.113.9", "look")
+		other := fsm.Target{Prefix: netip.MustParsePrefix("203.0.113.7/32")}
+		b.later(fsm.GrantExemption{Subject: other, From: fsm.Cause{Reason: fsm.ReasonAttack}})
+		b.expectLists("address=203.0.113.9", ofLists(before))
+		if got, _ := b.get("address=203.0.113.7", "look"); len(got.Items) != len(before.Items)+1 || got.Items[0].Exemption == nil {
+			t.Errorf("the exempt address has %s", summary(got))
+		}
+	})
+}

@@ -197,8 +197,8 @@ func (m *Moment) ofBlock(r head, line []byte) {
 	case m.Type == "block_set", m.Type == "block_lifted": // the latter if a wrong clock had started the block early
 		m.Type = "block_agreed"
 	}
-	// An exempt sender has the moments of its exemption. The filter's change would be in the history of every VM.
-	if m.Type == "block_changed" && after.Target.AllVMs && changesExceptions(line) {
+	// An exempt sender has the moments of its exemption. The block's change would be in the history of every VM, or every listed address.
+	if m.Type == "block_changed" && (after.Target.AllVMs || after.Target.List != "") && changesExceptions(line) {
 		m.Type = ""
 	}
 }
