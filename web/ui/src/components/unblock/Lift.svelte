@@ -6,10 +6,10 @@
   import { ui } from '../../lib/ui.svelte';
   import Do from '../forms/Do.svelte';
   import Icon from '../common/Icon.svelte';
-  let { id, shape, reason, target, by_support, state: at = 'active', small = false, subject = '' }:
-    Liftable & { id: string; shape: Shape; state?: string; small?: boolean; subject?: string } = $props();
+  let { id, shape, reason, target, by_support, state: at = 'active', small = false, subject = '', text }:
+    Liftable & { id: string; shape: Shape; state?: string; small?: boolean; subject?: string; text?: string } = $props();
   const scope = $derived(fleet.unblockScope({ reason, target, by_support }));
-  const word = $derived(wordsFor({ shape })[at === 'pending' ? 'cancel' : 'lift']);
+  const word = $derived(text ?? wordsFor({ shape })[at === 'pending' ? 'cancel' : 'lift']);
 </script>
 
 <Do look={small ? 'small' : ''} {scope} label={`${word} ${id}`} onclick={() => (ui.lift = { id, shape, reason, state: at, subject })}><Icon name="unlock" />{word}</Do>

@@ -2,6 +2,7 @@
   // The buttons that follow from a flow's verdict: keep the remote address out of the VM, or let it in.
   import Do from '../../components/forms/Do.svelte';
   import Lift from '../../components/unblock/Lift.svelte';
+  import { fleet } from '../../lib/state.svelte';
   import { short } from '../../lib/text';
   import type { Block, Flow } from '../../lib/types';
   import AddExemption from '../exemptions/AddExemption.svelte';
@@ -15,6 +16,9 @@
   const getsIn = $derived(incoming && ['pass', 'limit', 'unknown'].includes(flow.would ?? flow.verdict));
   const ownFilter = $derived(incoming && !!(block?.target.to_vm ?? block?.target.to_account));
   const banned = $derived(flow.on_remote && !!(block?.target.list ?? block?.target.prefix));
+  const filterForAll = $derived(incoming && !!block?.target.all_vms && !!block.from);
+  /** Whether to offer an exemption from bans. Support can't lift the blocks for other reasons that it would leave. */
+  const exempts = $derived(fleet.isSupport ? (banned || filterForAll) && block?.reason === 'attack' : banned);
   const field = $derived(block?.from ? 'from' : 'except_from');
   /** The filter's addresses once the remote one is let in. A network around it stays, for the user to narrow. */
   const prefixes = $derived.by(() => {
@@ -28,19 +32,20 @@
 
 {#if block && ownFilter}
   {#if prefixes?.length === 0}
-    <Lift {...block} small />
+    <Lift {...block} text={texts.letIn} small />
   {:else}
-    <Do look="small" scope="support" onclick={() => (editing = prefixes ? { ...block, [field]: { prefixes } } : block)}>{texts.letIn}</Do>
+    {@const scope = block.by_support ? 'support' : 'operator'}
+    <Do look="small" {scope} onclick={() => (editing = prefixes ? { ...block, [field]: { prefixes } } : block)}>{texts.letIn}</Do>
   {/if}
+{:else if exempts || (incoming && block?.shape === 'gate')}
+  <AddExemption subject={address} duration="1d" look="small" text={texts.letIn} letsIn />
 {:else if block?.target.all_vms}
   <AddExemption
-    block={{ id: block.id, effect: block }}
+    block={{ id: block.id, effect: block, reason: block.reason }}
     subject={block.from ? address : { vm }}
     look="small"
     {...block.from ? { text: texts.letIn } : {}}
   />
-{:else if banned || (incoming && block?.shape === 'gate')}
-  <AddExemption subject={address} duration="1d" look="small" text={texts.letIn} letsIn />
 {/if}
 {#if getsIn}<Do look="small" scope="support" onclick={() => (adding = true)}>{texts.keepOut}</Do>{/if}
 
