@@ -11,6 +11,10 @@ func (b *tab) lookAtDays(l *rig.Rig) {
 	const chart = `document.querySelector('[data-days] canvas')`
 	b.clickOn("[data-bills] tbody tr:first-of-type button[aria-expanded]")
 	b.until("the bill has a chart", chart)
+	b.size(1280, 900, false)
+	b.until("the chart lets the table shrink with the window",
+		`(p => p.scrollWidth <= p.clientWidth)(document.querySelector('[data-days]').closest('table').parentElement)`)
+	b.size(1440, 900, false)
 	b.clickOn("[data-days] summary")
 	b.until("its figures end with the invoice", says("[data-days] table", "Invoice"))
 	b.axe(axe(b.t), "the days of a bill")

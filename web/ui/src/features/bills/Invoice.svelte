@@ -50,14 +50,14 @@
         <td data-label={texts.waived} class="right num">{unlessZero(line.waived_in + line.waived_out)}</td>
         <td data-label={texts.percentile} class="right num">{megabits(line.p95_in)} / {megabits(line.p95_out)}</td>
       </tr>
-      {#if open}<tr><td colspan="8" class="days"><LineDays {line} {month} /></td></tr>{/if}
+      {#if open}<tr><td colspan="8" class="days"><div><LineDays {line} {month} /></div></td></tr>{/if}
     {/each}
   </tbody>
 </table>
 
 <style>
-  /* The chart takes its width from the table, and must not widen it. */
-  td.days { contain: inline-size; }
+  /* The chart takes its width from the table, and must not widen it. A cell itself can't be contained. */
+  td.days > div { contain: inline-size; }
   @media (max-width: 640px) { td.days { display: block; } }
   /* Long names wrap, rather than dates and amounts. */
   @media (min-width: 641px) {
