@@ -1,6 +1,7 @@
 package test
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
@@ -63,11 +64,9 @@ func newSupportDesk(t *testing.T) *supportDesk {
 }
 
 func (d *supportDesk) arguments(command string) []string {
-	words := strings.Fields(command)
-	for i, word := range words {
-		if value, known := d.values[word]; known {
-			words[i] = value
-		}
+	var words []string
+	for word := range strings.FieldsSeq(command) {
+		words = append(words, strings.Fields(cmp.Or(d.values[word], word))...)
 	}
 	return words
 }
@@ -91,14 +90,24 @@ func (d *supportDesk) try(command string) (string, error) {
 }
 
 // follow runs a command that the guide has, word for word, and checks that its output has a text.
-func (d *supportDesk) follow(command, want string) {
+func (d *supportDesk) follow(command, want string) string {
 	d.t.Helper()
 	if !regexp.MustCompile(regexp.QuoteMeta("palisade "+command) + "(`| *#|\n)").MatchString(d.guide) {
 		d.t.Errorf("the guide lacks the command %q", command)
 	}
 	d.AwaitApplied(d.t)
-	if out, err := d.try(command); err != nil || !strings.Contains(out, want) {
+	out, err := d.try(command)
+	if err != nil || !strings.Contains(out, want) {
 		d.t.Fatalf("palisade %s: %v; want %q in:\n%s", command, err, want, out)
+	}
+	return out
+}
+
+// expect checks that an output has whole lines that match a pattern.
+func (d *supportDesk) expect(out, pattern string) {
+	d.t.Helper()
+	if !regexp.MustCompile("(?m)^" + pattern + "$").MatchString(out) {
+		d.t.Errorf("no line matches %s in:\n%s", pattern, out)
 	}
 }
 
@@ -122,7 +131,9 @@ func TestSupportSolvesTheTicketsOfItsGuide(t *testing.T) {
 	d.quota()
 	d.closedPort()
 	d.nuisance()
+	d.listed()
 	d.ban()
+	d.bill()
 	d.legal()
 	d.follow("history guest5", "token:desk")
 	d.follow("status", "node")
@@ -200,10 +211,34 @@ func (d *supportDesk) ban() {
 	d.follow(explain, "pass")
 }
 
+// listed is the ticket of a visitor who was in a list earlier.
+func (d *supportDesk) listed() {
+	d.on(d.t, "node-1", "203.0.113.0/24\n198.18.0.0/22\n", 0, "list", "put", "pests", "-")
+	d.cutOff("block add pests --list --reason attack")
+	d.admin("list patch pests --remove 203.0.113.0/24")
+	d.flows.Passing(d.visits)
+	out := d.follow("history ADDRESS", "")
+	d.expect(out, `.* entered list .* list pests +203\.0\.113\.9, as part of 203\.0\.113\.0/24 .*`)
+	d.expect(out, `.* left list +`+d.values["ID"]+` +list pests .*`)
+}
+
+// bill needs the traffic of the earlier tickets.
+func (d *supportDesk) bill() {
+	out := d.follow("traffic guest5 --days", "")
+	d.expect(out, `\d{4}-\d\d-\d\d .*B +[1-9]\d* +\S+`)
+	d.expect(out, `invoice .*B +[1-9]\d* +-`)
+	d.follow("traffic guest5 --days --month 2026-11", "no traffic")
+}
+
 func (d *supportDesk) nuisance() {
 	d.follow("block add VM --from ADDRESS --for 7d --wait", "in force")
 	d.flows.Silent(d.visits[:1], time.Now())
 	d.flows.Passing(d.visits[1:])
+	d.values["--flows"] = "--flows --seconds 1"
+	d.expect(d.follow("traffic guest5 --flows", ""), `in +203\.0\.113\.9 +udp .* 0 +drop +b\d+`)
+	if out, err := d.try("traffic VM --flows --pcap " + filepath.Join(d.t.TempDir(), "flows.pcap")); !strings.Contains(out, "[forbidden]") {
+		d.t.Errorf("the role asks for the packets' contents: %v\n%s", err, out)
+	}
 	d.follow("unblock VM --from ADDRESS", "")
 	d.flows.Passing(d.visits)
 	d.isRefused("block add VM --reason abuse")
