@@ -80,7 +80,9 @@ func StartWatch(g Guest) (_ *Watch, err error) {
 	w := &Watch{}
 	defer func() {
 		if err != nil {
-			w.close()
+			for _, s := range w.sockets {
+				s.ring.Close()
+			}
 		}
 	}()
 	for _, i := range g.Interfaces {
@@ -113,7 +115,7 @@ func StartWatch(g Guest) (_ *Watch, err error) {
 
 // Run captures until some time after StartWatch, or until ctx ends, and closes the sockets.
 func (w *Watch) Run(ctx context.Context, length time.Duration) (*Watched, error) {
-	defer w.close()
+	defer w.close(ctx)
 	end := w.began.Add(length)
 	ctx, stop := context.WithDeadline(ctx, end)
 	defer stop()
@@ -142,10 +144,13 @@ func (w *Watch) Run(ctx context.Context, length time.Duration) (*Watched, error)
 	return out, errors.Join(failures...)
 }
 
-func (w *Watch) close() {
+func (w *Watch) close(ctx context.Context) {
 	var all sync.WaitGroup
 	for _, s := range w.sockets {
-		all.Go(s.ring.Close) // each waits for the kernel for some milliseconds
+		all.Go(func() { // each waits for the kernel for some milliseconds
+			defer supervise.Recover(ctx)
+			s.ring.Close()
+		})
 	}
 	all.Wait()
 }
