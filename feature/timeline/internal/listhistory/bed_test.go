@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/apitest"
+	"github.com/palisade/palisade/internal/testutil/fsmtest"
 )
 
 type fataler interface {
@@ -56,7 +57,7 @@ func (f *fleet) continueFrom(v *fsm.View) {
 func (f *fleet) apply(op fsm.Op) {
 	f.t.Helper()
 	f.now = f.now.Add(time.Minute)
-	data, err := fsm.MarshalCommand(fsm.Command{Actor: "user:ann", Time: f.now, Format: f.store.View().Writes(), Op: op})
+	data, err := fsmtest.Marshal(fsm.Command{Actor: "user:ann", Time: f.now, Format: f.store.View().Writes(), Op: op})
 	check(f.t, err)
 	results, err := f.store.ApplyBatch([]fsm.Entry{{Index: f.store.View().Index() + 1, Data: data}})
 	check(f.t, err)
