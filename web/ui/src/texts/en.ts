@@ -368,11 +368,6 @@ export const en = {
   },
   uplinks: { title: 'Node uplinks', in: 'Incoming', out: 'Outgoing', full: 'Utilization', lost: 'Lost', curve: 'Graph of the traffic to and from the node' },
   record: { title: 'SQL database', database: 'Database', writes: 'connected', away: 'unreachable', written: 'Rows written', waiting: 'Rows queued', lost: 'Rows lost' },
-  health: {
-    title: 'Load and health', busy: 'CPU usage', cores: 'Cores', together: 'All cores', each: 'Busiest cores', one: (n: number) => `Core ${n}`, core: (n: number, busy: string, soft: string) => `Core ${n}: ${busy} in use, ${soft} for packets`, how: (p: string) => `The last minute. The amber part of a bar is the share for packets. The busiest core is ${p} above the average.`,
-    memory: 'Memory', swap: 'Swap', pressure: 'Pressure stalls', stalls: { cpu: 'for a core', memory: 'for memory', io: 'for disks' }, free: (free: string, total: string) => `${free} free of ${total}`, conntrack: 'Tracked connections', lost: (p: string) => `${p} lost`, services: 'Services',
-    unknown: (what: string) => `Not known: ${what}.`, none: 'The health of this node is not known now.',
-  },
   nodes: {
     node: 'Node', role: 'Role', state: 'Status', zone: 'Zone', vms: 'VMs', kernel: 'Rules', clock: 'Clock', certificate: 'Certificate', version: 'Version', healthy: 'healthy', unhealthy: 'unhealthy', here: 'this node', search: 'Search nodes', add: 'Add a node',
     few: (n: number) => `With ${n} ${plural(n, 'node', 'nodes')} the fleet can lose none and still decide. With three it can lose one: add a node.`,
