@@ -204,12 +204,14 @@ func TestOneSupportLoginChangesSixtyCustomersAnHour(t *testing.T) {
 	servers := []*Server{d.s, newServer(t, d.f)}
 	var granted atomic.Int32
 	var requests sync.WaitGroup
-	for i := range 80 {
+	for session := range 8 {
 		requests.Go(func() {
-			node := d
-			node.s = servers[i%2]
-			if status, _ := node.try(t, d.token, timeToPay(fmt.Sprintf(`"account":"c%d"`, i))); status == http.StatusCreated {
-				granted.Add(1)
+			for i := range 10 {
+				body := fmt.Sprintf(`{"subject":{"account":"c%d-%d"},"reason":"unpaid","duration":"3d"}`, session, i)
+				q := request{method: http.MethodPost, path: "/v1/exemptions", body: body, token: d.token}
+				if status, _ := servers[session%2].answerTo(t, q); status == http.StatusCreated {
+					granted.Add(1)
+				}
 			}
 		})
 	}
