@@ -27,7 +27,7 @@ const (
 
 type copyBuffer [32 << 10]byte
 
-var copyBuffers = sync.Pool{New: func() any { return new(copyBuffer) }}
+var copyBuffers = sync.Pool{New: func() any { return new(copyBuffer) }} //nolint:gochecknoglobals // only saves allocations
 
 // OfFile returns the fingerprint of a regular file.
 func OfFile(mode fs.FileMode, content io.Reader) (Fingerprint, error) {
