@@ -155,7 +155,7 @@ slow_fleet() { tagged 'slow -long -upgrade -parallel' ./test; }
 slow_parallel() { tagged 'slow -long -upgrade parallel' ./test $by_pool; }
 storm() { race_agent && PALISADE_BINARY=$PWD/bin/palisade-race tagged slow ./test/soak; }
 slow_kernel() { tagged 'slow -long' "$kernel ./test/matrix" -p 1; }
-networks() { tagged -release $networks $by_pool; }
+networks() { tagged '-release -long' $networks $by_pool; }
 slow_qemu() { tagged slow $qemu; }
 slow_browser() { # two tests at a time. Each half has its own fleet, and always the same tests in the same order
 	local other code
