@@ -366,7 +366,7 @@ func (d *detector) adopt(view *fsm.View, now time.Time, mine func(*incident.Inci
 			continue
 		}
 		if i.Ended != nil {
-			d.adoptMeasurement(view, now, o.ID, &i.Incident)
+			d.adoptMeasurement(view, o.ID, &i.Incident)
 			continue
 		}
 		if key := [2]string{i.VM, i.Kind}; d.open[key] == nil {

@@ -61,10 +61,10 @@ func provisionalExemption(view *fsm.View, i *incident.Incident) *fsm.Exemption {
 }
 
 // adoptMeasurement starts to measure the traffic of an incident, if its mark asks for that. The caller holds mu.
-func (d *detector) adoptMeasurement(view *fsm.View, now time.Time, id string, i *incident.Incident) {
+func (d *detector) adoptMeasurement(view *fsm.View, id string, i *incident.Incident) {
 	key := [2]string{i.VM, i.Kind}
 	e := provisionalExemption(view, i)
-	if e == nil || d.measurements[key] != nil || now.After(i.Expected.MeasuringUntil) {
+	if e == nil || d.measurements[key] != nil {
 		return
 	}
 	d.measurements[key] = &measurement{incidentID: id, remote: e.From.Remote, ceiling: i.Ceiling, endsAt: i.Expected.MeasuringUntil}

@@ -2,6 +2,7 @@ package sense
 
 import (
 	"net/http"
+	"net/netip"
 	"testing"
 	"time"
 
@@ -113,6 +114,39 @@ func TestExpectedTrafficIsMeasuredWhenItReturns(t *testing.T) {
 				t.Errorf("the rate is %d", rate)
 			}
 		})
+	}
+}
+
+func TestAFloodIsMeasuredWhenItReturns(t *testing.T) {
+	s := newScene(t)
+	s.cutOffAtOnce("udp_flood_out", abuses["udp_flood_out"])
+	s.expect("staff", `{}`, http.StatusOK)
+	s.send(600, byDestination{ownServer: syslog(10)})
+	s.send(200, byDestination{ownServer: syslog(60_000)})
+	s.wantNoNewIncident("after a pause")
+}
+
+func TestAMeasurementRaisesNoOtherExemption(t *testing.T) {
+	for _, other := range []fsm.Cause{{Incident: "scan"}, {Incident: "mail", Remote: netip.MustParsePrefix("192.0.2.128/25")}} {
+		s := newScene(t)
+		s.cutOffAtOnce("mail", abuses["mail"])
+		s.expect("staff", `{}`, http.StatusOK)
+		other.Rate = s.exemption().From.Rate
+		s.fleet.Apply(fsm.EndExemption{ID: s.exemption().ID})
+		s.fleet.Apply(fsm.GrantExemption{Subject: fsm.Target{VM: "vm-1"}, From: other})
+		if e := provisionalExemption(s.fleet.View(), new(s.latest().Incident)); e != nil {
+			t.Errorf("it would raise %+v", e.From)
+		}
+	}
+}
+
+func TestABurstThatIsOverIsNotMeasuredAgain(t *testing.T) {
+	s := newScene(t)
+	s.send(5, byDestination{ownServer: submissions(50)})
+	s.send(180, nil)
+	s.expect("staff", `{}`, http.StatusOK)
+	if until := s.latest().Expected.MeasuringUntil; !until.IsZero() {
+		t.Errorf("it is measured until %s", until)
 	}
 }
 
