@@ -1,6 +1,7 @@
 package api
 
 import (
+	"net/netip"
 	"testing"
 	"time"
 
@@ -44,6 +45,60 @@ func TestSupportsOpsOfFeatures(t *testing.T) {
 		"the end of a time to pay": {fsm.ResumeBlock{}, false},
 	} {
 		rules := supportRules{caller: &Caller{Scope: fsm.ScopeSupport}, view: state.View(), now: state.View().Time()}
+		if err := rules.permit(c.op); (err == nil) != c.allowed {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+}
+
+func TestTheEdgesOfSupportsRules(t *testing.T) {
+	state, web, db := fsmtest.New(t), fsm.Target{VM: "web"}, fsm.Target{VM: "db"}
+	state.Apply(fsm.DeclareVM{ID: "web", Owner: "ann"})
+	state.Apply(fsm.DeclareVM{ID: "db", Owner: "ann"})
+	unpaid := state.Apply(fsm.AddBlock{Target: fsm.Target{Account: "ann"}, Reason: fsm.ReasonUnpaid}).Block.ID
+	smtp := []fsm.PortRange{{Protocol: 6, First: 25, Last: 25}}
+	noMail := fsm.Terms{Kind: fsm.Ports, Ports: smtp, Direction: fsm.Out}
+	state.Apply(fsm.AddBlock{Target: fsm.Target{AllVMs: true}, Terms: noMail, Force: true})
+	network := netip.MustParsePrefix("203.0.113.0/24")
+	for _, earlier := range []fsm.GrantExemption{
+		{Subject: web, From: fsm.Cause{Incident: "mail"}},
+		{Subject: web, From: fsm.Cause{Incident: "scan", Rate: 900, Remote: network}},
+		{Subject: db, From: fsm.Cause{Reason: fsm.ReasonUnpaid}, Duration: 72 * time.Hour},
+		{Subject: db, From: fsm.Cause{Incident: "mail", Rate: 5}},
+	} {
+		state.Apply(earlier)
+	}
+	now, day := state.View().Time(), 24*time.Hour
+	pause := func(only fsm.Target) fsm.Op { return fsm.Unblock{ID: unpaid, Duration: day, Only: []fsm.Target{only}} }
+	expect := func(subject fsm.Target, kind string) fsm.Op {
+		return fsm.Batch{Ops: []fsm.Op{fsm.GrantExemption{Subject: subject, From: fsm.Cause{Incident: kind, Rate: 9}, Duration: day}}}
+	}
+	filter := func(sender string, startsAt, endsAt time.Time, d time.Duration) fsm.Op {
+		from := &fsm.Senders{Prefixes: []netip.Prefix{netip.MustParsePrefix(sender)}}
+		return fsm.AddBlock{
+			Target: fsm.Target{ToVM: "web"}, Terms: fsm.Terms{From: from}, BySupport: true, StartsAt: startsAt, EndsAt: endsAt, Duration: d,
+		}
+	}
+	var never time.Time
+	for name, c := range map[string]struct {
+		op      fsm.Op
+		allowed bool
+	}{
+		"time to pay beside other exemptions":      {pause(web), true},
+		"time to pay instead of a longer one":      {pause(db), false},
+		"a false alarm instead of an endless one":  {expect(db, "mail"), false},
+		"time to pay for a network":                {pause(fsm.Target{Prefix: network}), false},
+		"a closed port":                            {fsm.GrantExemption{Subject: web, From: fsm.Cause{Ports: smtp, ExceptLegal: true}}, true},
+		"a closed port, also past legal blocks":    {fsm.GrantExemption{Subject: web, From: fsm.Cause{Ports: smtp}}, false},
+		"a false alarm beside a grace period":      {expect(web, "mail"), true},
+		"a false alarm beside another destination": {expect(web, "scan"), true},
+		"a false alarm for a whole account":        {expect(fsm.Target{Account: "ann"}, "mail"), false},
+		"a filter for a /48":                       {filter("2001:db8::/48", never, never, day), true},
+		"a filter for a /47":                       {filter("2001:db8::/47", never, never, day), false},
+		"a long filter that starts in the past":    {filter("203.0.113.9/32", now.Add(-20*day), never, 40*day), false},
+		"a planned filter with a late end":         {filter("203.0.113.9/32", now.Add(day), now.Add(40*day), 0), false},
+	} {
+		rules := supportRules{caller: &Caller{Scope: fsm.ScopeSupport}, view: state.View(), now: now}
 		if err := rules.permit(c.op); (err == nil) != c.allowed {
 			t.Errorf("%s: %v", name, err)
 		}
