@@ -3,6 +3,7 @@ import type { IconName } from './icons';
 import { visible } from './text';
 import type { Setup } from './types';
 import type { ListedMessage, NamedGateway, NamedRecipient, NamedRule } from './types';
+import { notifyTexts } from '../texts/notify';
 
 /** Delivers e-mail or SMS. */
 export type Gateway = NamedGateway;
@@ -33,7 +34,7 @@ export const eventTypes = ['incident', 'incident_over', 'decision', 'problem', '
 /** An event of a rule in words: "Attack or abuse: Spam". */
 export function eventName(event: string): string {
   const [type = '', kind] = event.split(':');
-  const name = t().notify.events[type] ?? visible(type, 40);
+  const name = notifyTexts().events[type] ?? visible(type, 40);
   if (!kind) return name;
   return `${name}: ${t().incidents.kinds[kind] ?? t().reasons[kind] ?? visible(kind, 40)}`;
 }

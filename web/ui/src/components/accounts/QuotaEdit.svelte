@@ -6,6 +6,7 @@
   import { fleet } from '../../lib/state.svelte';
   import type { QuotaTerms, TrafficQuota } from '../../lib/types';
   import Ask from '../forms/Ask.svelte';
+  import { notifyTexts } from '../../texts/notify';
   let { id, quota, ondone, onclose }: { id: string; quota?: TrafficQuota | undefined; ondone: () => void; onclose: () => void } = $props();
   const texts = $derived(t().quota);
   // The quota as it was when the form was opened: a change that somebody has made since must not be overwritten.
@@ -32,7 +33,7 @@
     <select id="q-counts" bind:value={counts}>{#each Object.entries(texts.counts) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
   </div>
   <div class="field"><label for="q-day">{texts.day}</label><input id="q-day" type="number" min="1" max="31" required bind:value={day} /></div>
-  <div class="field"><label for="q-zone">{t().notify.zone}</label><input id="q-zone" type="text" maxlength="64" placeholder="Europe/Berlin" bind:value={zone} /></div>
+  <div class="field"><label for="q-zone">{notifyTexts().zone}</label><input id="q-zone" type="text" maxlength="64" placeholder="Europe/Berlin" bind:value={zone} /></div>
   <div class="field">
     <label for="q-then">{texts.whenUsed}</label>
     <select id="q-then" bind:value={then}>{#each Object.entries(texts.choices) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>

@@ -9,9 +9,10 @@
   import Ask from '../forms/Ask.svelte';
   import Do from '../forms/Do.svelte';
   import Icon from '../common/Icon.svelte';
+  import { notifyTexts } from '../../texts/notify';
   let { setup, again }: { setup: Setup; again: () => void } = $props();
   let form = $state<{ service: Service; given: string; chat: string; name: string; made?: string; language: string; alerts: boolean } | null>(null);
-  const x = $derived(t().notify.chat);
+  const x = $derived(notifyTexts().chat);
   const open = () => (form = { service: 'slack', given: '', chat: '', name: '', language: language.lang, alerts: true });
   async function save() {
     if (!form) return;
@@ -34,9 +35,9 @@
   async function testAndAddRule(f: NonNullable<typeof form>) {
     const outcome = await send<TestResult>('POST', path('notify', 'recipients', f.name, 'test'), undefined, { timeoutMs: 60_000 });
     if (form !== f) throw new Error('cancelled during the test'); // its dialog is closed, so nobody reads this
-    if (!outcome.sent) throw t().notify.notTested(visible(f.name, 40), visible(outcome.answer, 300));
+    if (!outcome.sent) throw notifyTexts().notTested(visible(f.name, 40), visible(outcome.answer, 300));
     if (f.alerts) await send('PUT', path('notify', 'rules', f.name), { events: ['incident', 'problem'], recipients: [f.name] }, { create: true });
-    ui.say(t().notify.tested(visible(f.name, 40), visible(outcome.answer, 120)));
+    ui.say(notifyTexts().tested(visible(f.name, 40), visible(outcome.answer, 120)));
   }
 </script>
 

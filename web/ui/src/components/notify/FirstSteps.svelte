@@ -2,7 +2,7 @@
   // Sets up e-mails about incidents and problems in three steps.
   import { untrack } from 'svelte';
   import { FormError, path, send } from '../../lib/api';
-  import { language, t } from '../../lib/i18n.svelte';
+  import { language } from '../../lib/i18n.svelte';
   import { freeName } from '../../lib/notify';
   import { visible } from '../../lib/text';
   import type { Setup, TestResult } from '../../lib/types';
@@ -14,6 +14,7 @@
   import MailServerFields from './MailServerFields.svelte';
   import { messageTexts } from './messageTexts';
   import Problem from '../common/Problem.svelte';
+  import { notifyTexts } from '../../texts/notify';
   let { setup, again }: { setup: Setup; again: () => void } = $props();
   const id = untrack(() => freeName(setup, 'night-shift')); // a second try corrects the same recipient
   let added = $state(''); // the channel of the first try, which a second one corrects
@@ -24,7 +25,7 @@
   const defaultSender = $derived((mail.user.includes('@') ? mail.user : address).trim()); // most servers accept only the address that logs in
   let busy = $state(false);
   let error = $state.raw<unknown>(null);
-  const x = $derived(t().notify.first);
+  const x = $derived(notifyTexts().first);
   async function go(e?: SubmitEvent) {
     e?.preventDefault();
     if (busy) return;
@@ -42,8 +43,8 @@
       await send('PUT', path('notify', 'recipients', id), { channel: 'email', address: address.trim(), language: language.lang, time_zone: Intl.DateTimeFormat().resolvedOptions().timeZone });
       created.unshift(path('notify', 'recipients', id));
       const outcome = await send<TestResult>('POST', path('notify', 'recipients', id, 'test'), undefined, { timeoutMs: 60_000 });
-      if (!outcome.sent) throw new FormError(t().notify.notTested(address, visible(outcome.answer, 400)));
-      ui.say(t().notify.tested(address, visible(outcome.answer, 120)));
+      if (!outcome.sent) throw new FormError(notifyTexts().notTested(address, visible(outcome.answer, 400)));
+      ui.say(notifyTexts().tested(address, visible(outcome.answer, 120)));
       created.length = 0;
       // The rule settles the checklist, so it waits until mail gets through.
       await send('PUT', path('notify', 'rules', freeName(setup, 'alerts')), { events: ['incident', 'problem'], recipients: [id] }, { create: true });
@@ -65,7 +66,7 @@
       <p>2. {x.server}</p>
       <MailServerFields id="f" bind:server={mail} />
       <div class="field">
-        <label for="f-from">{t().notify.sender}</label>
+        <label for="f-from">{notifyTexts().sender}</label>
         <input id="f-from" type="text" inputmode="email" maxlength="255" autocomplete="off" placeholder={defaultSender} bind:value={sender} />
         <span class="hint">{messageTexts().senderHint}</span>
       </div>

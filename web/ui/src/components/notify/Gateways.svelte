@@ -13,6 +13,7 @@
   import { mailServerOf, noMailServer } from './mailServer';
   import { checkedURL } from './checkedURL';
   import MailServerFields from './MailServerFields.svelte';
+  import { notifyTexts } from '../../texts/notify';
   let { items, revisions, again }: { items: Gateway[]; revisions: Record<string, number>; again: () => void } = $props();
   let form = $state<Gateway | null>(null);
   let known = $state(false);
@@ -54,15 +55,15 @@
 </script>
 
 <section class="panel" data-gateways={items.length}>
-  <header><h2>{t().notify.gateways}</h2><Do scope="admin" onclick={() => edit()}><Icon name="plus" />{t().notify.addGateway}</Do></header>
+  <header><h2>{notifyTexts().gateways}</h2><Do scope="admin" onclick={() => edit()}><Icon name="plus" />{notifyTexts().addGateway}</Do></header>
   {#if items.length}
     <div class="scroll"><table class="cards">
-      <thead><tr><th>{t().access.name}</th><th>URL</th><th>{t().notify.sender}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
+      <thead><tr><th>{t().access.name}</th><th>URL</th><th>{notifyTexts().sender}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
       <tbody>{#each items as g (g.id)}
         <tr>
           <td data-label={t().access.name}><strong><Name text={g.id} max={40} /></strong></td>
           <td data-label="URL"><span><Icon name={/^smtp/.test(g.url) ? 'mail' : 'phone'} /> <Name text={g.url} max={100} mono /></span></td>
-          <td data-label={t().notify.sender}>{#if g.from}<Name text={g.from} max={60} />{:else}–{/if}</td>
+          <td data-label={notifyTexts().sender}>{#if g.from}<Name text={g.from} max={60} />{:else}–{/if}</td>
           <td class="actions">
             <Do look="small" scope="admin" label={`${t().common.edit} ${g.id}`} onclick={() => edit(g)}><Icon name="edit" />{t().common.edit}</Do>
             <Do look="small" scope="admin" label={`${t().common.delete} ${g.id}`} onclick={() => (gone = g)}><Icon name="trash" />{t().common.delete}</Do>
@@ -70,20 +71,20 @@
         </tr>
       {/each}</tbody>
     </table></div>
-  {:else}<Empty icon="mail" title={t().notify.noGateways}>{t().notify.noGatewaysMore}</Empty>{/if}
+  {:else}<Empty icon="mail" title={notifyTexts().noGateways}>{notifyTexts().noGatewaysMore}</Empty>{/if}
 </section>
 {#if form}
-  <Ask title={known ? visible(form.id, 40) : t().notify.addGateway} word={t().common.save} run={save} onclose={() => (form = null)}>
-    {#if !known}<div class="field"><label for="g-id">{t().access.name}</label><input id="g-id" type="text" maxlength="64" autocomplete="off" placeholder="mail" bind:value={form.id} /><span class="hint">{t().notify.idHint}</span></div>{/if}
-    <div class="seg" role="radiogroup" aria-label={t().notify.channel}>
+  <Ask title={known ? visible(form.id, 40) : notifyTexts().addGateway} word={t().common.save} run={save} onclose={() => (form = null)}>
+    {#if !known}<div class="field"><label for="g-id">{t().access.name}</label><input id="g-id" type="text" maxlength="64" autocomplete="off" placeholder="mail" bind:value={form.id} /><span class="hint">{notifyTexts().idHint}</span></div>{/if}
+    <div class="seg" role="radiogroup" aria-label={notifyTexts().channel}>
       <label><input id="g-as-fields" type="radio" name="g-type" value={true} bind:group={asFields} /><span>{texts.host}</span></label>
       <label><input id="g-as-url" type="radio" name="g-type" value={false} bind:group={asFields} /><span>{texts.otherURL}</span></label>
     </div>
     {#if asFields}<MailServerFields bind:server />{:else}
-      <div class="field"><label for="g-url">URL</label><input id="g-url" type="text" class="mono" maxlength="2000" autocomplete="off" spellcheck="false" bind:value={form.url} /><span class="hint">{t().notify.urlHint}</span></div>
-      <ul class="small muted">{#each t().notify.urls as [url, what] (url)}<li><code>{url}</code> {what}</li>{/each}</ul>
+      <div class="field"><label for="g-url">URL</label><input id="g-url" type="text" class="mono" maxlength="2000" autocomplete="off" spellcheck="false" bind:value={form.url} /><span class="hint">{notifyTexts().urlHint}</span></div>
+      <ul class="small muted">{#each notifyTexts().urls as [url, what] (url)}<li><code>{url}</code> {what}</li>{/each}</ul>
     {/if}
-    <div class="field"><label for="g-from">{t().notify.sender}</label><input id="g-from" type="text" maxlength="255" autocomplete="off" placeholder="palisade@example.com" bind:value={form.from} /></div>
+    <div class="field"><label for="g-from">{notifyTexts().sender}</label><input id="g-from" type="text" maxlength="255" autocomplete="off" placeholder="palisade@example.com" bind:value={form.from} /></div>
     {#if mail}
       <div class="field">
         <label for="g-oauth">{texts.oauth}</label>
@@ -102,10 +103,10 @@
         <label for="g-bearer">{texts.bearer}</label>
         <input id="g-bearer" type="text" class="mono" autocomplete="off" spellcheck="false" bind:value={form.bearer} />
       </div>
-      <div class="field"><label for="g-body">{t().notify.body}</label><input id="g-body" type="text" class="mono" maxlength="2000" autocomplete="off" bind:value={form.body} /><span class="hint">{t().notify.bodyHint}</span></div>
-      <div class="field"><label for="g-expect">{t().notify.expect}</label><input id="g-expect" type="text" class="mono" maxlength="255" autocomplete="off" placeholder="OK" bind:value={form.expect} /></div>
+      <div class="field"><label for="g-body">{notifyTexts().body}</label><input id="g-body" type="text" class="mono" maxlength="2000" autocomplete="off" bind:value={form.body} /><span class="hint">{notifyTexts().bodyHint}</span></div>
+      <div class="field"><label for="g-expect">{notifyTexts().expect}</label><input id="g-expect" type="text" class="mono" maxlength="255" autocomplete="off" placeholder="OK" bind:value={form.expect} /></div>
     {/if}
   </Ask>
 {:else if gone}
-  <Ask title={t().common.deleteTitle(visible(gone.id, 40))} word={t().common.delete} danger run={() => send('DELETE', path('notify', 'gateways', gone!.id)).then(again)} onclose={() => (gone = null)}><p>{t().notify.deleteGateway}</p></Ask>
+  <Ask title={t().common.deleteTitle(visible(gone.id, 40))} word={t().common.delete} danger run={() => send('DELETE', path('notify', 'gateways', gone!.id)).then(again)} onclose={() => (gone = null)}><p>{notifyTexts().deleteGateway}</p></Ask>
 {/if}

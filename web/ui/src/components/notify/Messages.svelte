@@ -17,6 +17,7 @@
   import Problem from '../common/Problem.svelte';
   import Time from '../common/Time.svelte';
   import { messageTexts } from './messageTexts';
+  import { notifyTexts } from '../../texts/notify';
   const firstRows = 5; // rules and channels are below the log
   let expanded = $state(false);
   let only = $state<'' | Message['state']>('');
@@ -38,28 +39,28 @@
 
 <section class="panel" data-messages={live.value?.items.length}>
   <header>
-    <h2>{t().notify.messages}</h2>
-    <div class="seg small" role="group" aria-label={t().notify.state}>
-      {#each ['', 'waiting', 'failed', 'sent'] as const as s (s)}<label><input type="radio" bind:group={only} value={s} /><span>{s ? t().notify.states[s] : t().common.all}</span></label>{/each}
+    <h2>{notifyTexts().messages}</h2>
+    <div class="seg small" role="group" aria-label={notifyTexts().state}>
+      {#each ['', 'waiting', 'failed', 'sent'] as const as s (s)}<label><input type="radio" bind:group={only} value={s} /><span>{s ? notifyTexts().states[s] : t().common.all}</span></label>{/each}
     </div>
   </header>
   {#if live.error}<div class="body"><Problem error={live.error} /></div>{/if}
   {#if live.value?.items.length}
     <div class="scroll"><table class="cards">
-      <thead><tr><th>{t().notify.state}</th><th>{t().notify.to}</th><th>{t().notify.subject}</th><th>{t().notify.when}</th><th>{t().notify.answer}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
+      <thead><tr><th>{notifyTexts().state}</th><th>{notifyTexts().to}</th><th>{notifyTexts().subject}</th><th>{notifyTexts().when}</th><th>{notifyTexts().answer}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
       <tbody>{#each rows as m (m.id)}
         <tr data-message={m.state}>
-          <td data-label={t().notify.state}><span class="badge {looks[m.state]}"><Icon name={icons[m.state]} />{t().notify.states[m.state]}</span></td>
-          <td class="to" data-label={t().notify.to}><strong><Name text={m.recipient} max={40} /></strong></td>
-          <td data-label={t().notify.subject}><span>{#if m.subject}<Name text={m.subject} max={120} />{:else}{t().notify.topics[m.topic] ?? visible(m.topic, 40)}{/if}{#if m.count > 1}{' '}<span class="muted small">{t().notify.count(num(m.count, language.lang))}</span>{/if}</span></td>
-          <td data-label={t().notify.when}><Time at={m.done || m.created} relative /></td>
-          <td data-label={t().notify.answer}><span class="small">
-            {#if m.problem}<span class="warn"><Name text={m.problem} max={200} /></span>{#if m.next}{' '}{t().notify.again} <Time at={m.next} relative />{/if}
+          <td data-label={notifyTexts().state}><span class="badge {looks[m.state]}"><Icon name={icons[m.state]} />{notifyTexts().states[m.state]}</span></td>
+          <td class="to" data-label={notifyTexts().to}><strong><Name text={m.recipient} max={40} /></strong></td>
+          <td data-label={notifyTexts().subject}><span>{#if m.subject}<Name text={m.subject} max={120} />{:else}{notifyTexts().topics[m.topic] ?? visible(m.topic, 40)}{/if}{#if m.count > 1}{' '}<span class="muted small">{notifyTexts().count(num(m.count, language.lang))}</span>{/if}</span></td>
+          <td data-label={notifyTexts().when}><Time at={m.done || m.created} relative /></td>
+          <td data-label={notifyTexts().answer}><span class="small">
+            {#if m.problem}<span class="warn"><Name text={m.problem} max={200} /></span>{#if m.next}{' '}{notifyTexts().again} <Time at={m.next} relative />{/if}
             {:else if m.state === 'waiting' && m.after && Date.parse(m.after) > clock.now}{messageTexts().collecting} <Time at={m.after} relative />
             {:else if m.state === 'waiting'}{messageTexts().inTurn}
             {:else}{#if m.gateway}<Name text={m.gateway} max={40} />{/if}{#if m.answer}{' '}<span class="muted"><Name text={m.answer} max={120} /></span>{/if}{/if}
           </span></td>
-          <td class="actions">{#if m.state === 'failed'}<Do look="small" label={`${t().notify.retry} ${m.recipient}`} onclick={() => void retry(m)}>{t().notify.retry}</Do>{/if}{#if m.state !== 'sent'}<Do look="small" scope="admin" label={`${t().vms.forget} ${m.recipient}`} onclick={() => (gone = m)}><Icon name="trash" />{t().vms.forget}</Do>{/if}</td>
+          <td class="actions">{#if m.state === 'failed'}<Do look="small" label={`${notifyTexts().retry} ${m.recipient}`} onclick={() => void retry(m)}>{notifyTexts().retry}</Do>{/if}{#if m.state !== 'sent'}<Do look="small" scope="admin" label={`${t().vms.forget} ${m.recipient}`} onclick={() => (gone = m)}><Icon name="trash" />{t().vms.forget}</Do>{/if}</td>
         </tr>
       {/each}</tbody>
     </table></div>
@@ -71,11 +72,11 @@
       </div>
     {/if}
     <p class="small muted body">{t().common.shown(num(rows.length, language.lang), num(live.value.total, language.lang))}</p>
-  {:else if live.value}<Empty icon="mail" title={only ? t().notify.noneSuch : t().notify.none}>{#if !only}{t().notify.noneMore}{/if}</Empty>
+  {:else if live.value}<Empty icon="mail" title={only ? notifyTexts().noneSuch : notifyTexts().none}>{#if !only}{notifyTexts().noneMore}{/if}</Empty>
   {:else if !live.error}<Loading />{/if}
 </section>
 {#if gone}
-  <Ask title={t().notify.forgetTitle(visible(gone.recipient, 40))} word={t().vms.forget} danger run={() => send('DELETE', path('notify', 'messages', gone!.id)).then(() => live.soon())} onclose={() => (gone = null)}><p>{t().notify.forgetAsk}</p></Ask>
+  <Ask title={notifyTexts().forgetTitle(visible(gone.recipient, 40))} word={t().vms.forget} danger run={() => send('DELETE', path('notify', 'messages', gone!.id)).then(() => live.soon())} onclose={() => (gone = null)}><p>{notifyTexts().forgetAsk}</p></Ask>
 {/if}
 
 <style>
