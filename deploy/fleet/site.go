@@ -215,7 +215,8 @@ func passable(dir string) error {
 	return nil
 }
 
-// missingForSite returns the Debian packages that machines with containers need and that are not installed.
+// missingForSite returns the Debian packages that machines with containers need and that are not installed. It leaves out the
+// container runtime, which apphost/container chooses by the version of cgroups.
 func missingForSite() []string {
 	var missing []string
 	if _, err := busybox(); err != nil {
@@ -224,11 +225,6 @@ func missingForSite() []string {
 	for program, pkg := range map[string]string{"mkfs.ext4": "e2fsprogs", "curl": "curl"} { // the commands that the demo suggests use curl
 		if _, err := exec.LookPath(program); err != nil {
 			missing = append(missing, pkg)
-		}
-	}
-	if _, err := exec.LookPath("crun"); err != nil {
-		if _, err := exec.LookPath("runc"); err != nil {
-			missing = append(missing, "runc")
 		}
 	}
 	return missing

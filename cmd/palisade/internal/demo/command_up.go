@@ -7,6 +7,7 @@ import (
 	"os"
 	"time"
 
+	"github.com/palisade/palisade/apphost/container"
 	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/deploy/fleet"
 	"github.com/palisade/palisade/internal/util/console"
@@ -16,7 +17,7 @@ type demoUpCmd struct {
 	demoState
 	Nodes         int    `default:"3" help:"How many nodes, 1 to 32."`
 	Segments      int    `default:"1" help:"Number of subnets into which the nodes are divided, behind one router. VMs keep their connections when they migrate to another."`
-	Subnet        int    `default:"90" placeholder:"N" help:"The fleet has the addresses 10.N.0.0/16 and fdN::/64, and those of the next subnets (default ${default}). Choose others if your network uses these."`
+	Subnet        int    `default:"90" placeholder:"N" help:"The fleet has the addresses 10.N.0.0/16 and fdN::/64, and those of the next subnets. N is 1 to 90 (default ${default}). Choose others if your network uses these."`
 	GuestsPerNode int    `default:"2" help:"Number of VMs on each node."`
 	Guests        string `default:"netns" enum:"netns,qemu" help:"Light VMs (netns), or real QEMU VMs under libvirt (qemu)."`
 	Database      bool   `help:"Also start a MariaDB server, in which the agents keep their record."`
@@ -54,6 +55,11 @@ func (c *demoUpCmd) build(ctx context.Context, self string, progress func(string
 			return nil, errors.New("--apps, --database, --hoster and --guests qemu need root")
 		}
 		config += "[sense]\ncounters = \"interfaces\"\n" // a user namespace can't load eBPF programs
+	}
+	if c.Apps {
+		if _, err := container.Runtime(ctx); err != nil {
+			return nil, err
+		}
 	}
 	guests := c.GuestsPerNode
 	if guests == 0 {
