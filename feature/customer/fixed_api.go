@@ -32,7 +32,7 @@ type fixedClaim struct {
 	Incident    string    `json:"incident,omitempty"`
 	Kind        string    `json:"kind" doc:"Of the incident, or the reason of the block"`
 	At          time.Time `json:"at"`
-	Blocks      []string  `json:"blocks" nullable:"false" doc:"Its blocks from before that time that are still active"`
+	Blocks      []string  `json:"blocks" nullable:"false" doc:"Its blocks that are still active, except those for abuse that has returned since"`
 	NeedsPerson bool      `json:"needs_person" doc:"There are such blocks, or its incident is still open"`
 }
 
@@ -82,28 +82,38 @@ func awaitsCheck(view *fsm.View, o *fsm.Object, fixed *customers.Fixed) bool {
 	if !known || i.Ended != nil {
 		return false
 	}
-	if i.Case != nil && i.Case.Returned.After(fixed.At) {
-		return false
-	}
 	answer, _ := shared.Responses.Get(view, fixed.Incident)
 	if measured := i.Case == nil || i.Case.Check == incident.Confirmed; measured && answer.OnTrial {
 		return false // the counters check it
 	}
-	blockedAgain := slices.ContainsFunc(shared.ActiveBlocksOf(view, fixed.Incident), func(id string) bool {
-		b, _ := view.Block(id)
-		return b.Index > o.Revision
-	})
-	return !blockedAgain && !unblockedSince(view, o.Revision, &i, answer.Blocks)
+	byStaff := func(b *fsm.Block) bool { return !strings.HasPrefix(b.LiftedBy, "policy:") }
+	return !returnedSince(view, o, fixed, &i) && !slices.ContainsFunc(unblockedSince(view, o.Revision, &i, answer.Blocks), byStaff)
 }
 
-// unblockedSince reports whether staff have lifted or paused a block of an incident after a log index. ofPolicy has the response's blocks.
-func unblockedSince(view *fsm.View, index uint64, i *incident.Incident, ofPolicy []string) bool {
-	unblocked := func(b *fsm.Block) bool {
-		return b.Index > index && (b.Paused() || b.State == fsm.BlockLifted && !strings.HasPrefix(b.LiftedBy, "policy:"))
+// returnedSince reports whether the abuse has returned after a claim: it was seen again, or a new block has followed an unblock or a
+// trial. A first block proves nothing, because staff may have approved a proposal that is older than the claim.
+func returnedSince(view *fsm.View, o *fsm.Object, fixed *customers.Fixed, i *incident.Incident) bool {
+	if i.Case != nil && i.Case.Returned.After(fixed.At) {
+		return true
 	}
+	answer, _ := shared.Responses.Get(view, fixed.Incident)
+	return len(laterBlocks(view, o, fixed)) > 0 && len(unblockedSince(view, o.Revision, i, answer.Blocks)) > 0
+}
+
+// laterBlocks returns the blocks against the incident of a claim that have begun after it.
+func laterBlocks(view *fsm.View, o *fsm.Object, fixed *customers.Fixed) []string {
+	return slices.DeleteFunc(shared.ActiveBlocksOf(view, fixed.Incident), func(id string) bool {
+		b, _ := view.Block(id)
+		return b.Index <= o.Revision || b.Reason != fsm.ReasonAbuse
+	})
+}
+
+// unblockedSince returns the blocks of an incident that were lifted or paused after a log index. ofPolicy has the response's blocks.
+func unblockedSince(view *fsm.View, index uint64, i *incident.Incident, ofPolicy []string) (blocks []*fsm.Block) {
+	unblocked := func(b *fsm.Block) bool { return b.Index > index && (b.Paused() || b.State == fsm.BlockLifted) }
 	for _, id := range ofPolicy {
 		if b, known := view.Block(id); known && unblocked(b) {
-			return true
+			blocks = append(blocks, b)
 		}
 	}
 	for b := range view.BlocksBefore("") {
@@ -111,19 +121,24 @@ func unblockedSince(view *fsm.View, index uint64, i *incident.Incident, ofPolicy
 			break
 		}
 		if (b.Target == fsm.Target{VM: i.VM} || b.Target == fsm.Target{Account: i.Owner}) && unblocked(b) && shared.IsAgainst(b, i) {
-			return true
+			blocks = append(blocks, b)
 		}
 	}
-	return false
+	return blocks
 }
 
-// stillBlocking returns the active blocks that the customer has asked to have lifted. A later block means that the abuse has returned.
+// stillBlocking returns the active blocks that the customer has asked to have lifted, and later ones unless the abuse has returned.
 func stillBlocking(view *fsm.View, o *fsm.Object, fixed *customers.Fixed) []string {
 	answer, _ := shared.Responses.Get(view, fixed.Incident)
-	return slices.DeleteFunc(slices.Concat(answer.Blocks, manualBlocks(view, fixed), []string{fixed.Block}), func(id string) bool {
+	ids := slices.DeleteFunc(slices.Concat(answer.Blocks, manualBlocks(view, fixed), []string{fixed.Block}), func(id string) bool {
 		b, known := view.Block(id)
 		return !known || b.State != fsm.BlockActive || b.Index > o.Revision
 	})
+	later := laterBlocks(view, o, fixed)
+	if i, known := shared.Incidents.Get(view, fixed.Incident); known && len(later) > 0 && !returnedSince(view, o, fixed, &i) {
+		ids = append(ids, later...)
+	}
+	return ids
 }
 
 // manualBlocks returns the blocks for abuse that the staff has put on the VM since its incident began. No answer lists them.

@@ -29,6 +29,7 @@ func (v *visit) abuseCard(group []*answered) card {
 			deadlines = append(deadlines, i.answer.Deadline)
 		}
 	}
+	blocks = append(blocks, manualOf(group)...)
 	for _, b := range blocks {
 		c.add(v.texts.Text("page_note"), b.PublicNote)
 		if !slices.ContainsFunc(widest, func(w *fsm.Block) bool { return w.Covers(&b.Terms) }) {
@@ -60,13 +61,26 @@ func (v *visit) abuseCard(group []*answered) card {
 	return c
 }
 
+// manualOf returns the blocks that staff have set against some incidents, and that no response has.
+func manualOf(group []*answered) (blocks []*fsm.Block) {
+	for _, i := range group {
+		for _, b := range i.manual {
+			ofResponse := slices.ContainsFunc(group, func(other *answered) bool { return slices.Contains(other.blocks, b) })
+			if !ofResponse && !slices.Contains(blocks, b) {
+				blocks = append(blocks, b)
+			}
+		}
+	}
+	return blocks
+}
+
 // addEnd says when the last of some blocks ends.
 func (v *visit) addEnd(c *card, group []*answered, blocks []*fsm.Block) {
 	byEnd := func(a, b *fsm.Block) int { return a.EndsAt.Compare(b.EndsAt) }
 	switch {
 	case slices.MinFunc(blocks, byEnd).EndsAt.IsZero():
 		c.add(v.texts.Text("page_duration"), v.texts.Text("page_until_lifted"))
-	case slices.ContainsFunc(group, func(i *answered) bool { return i.Ended == nil }):
+	case slices.ContainsFunc(group, func(i *answered) bool { return i.Ended == nil && len(i.blocks) > 0 }):
 		c.add(v.texts.Text("page_duration"), v.texts.Text("page_until_over"))
 	default:
 		c.add(v.texts.Text("page_until"), v.stamp(slices.MaxFunc(blocks, byEnd).EndsAt))
@@ -78,7 +92,7 @@ func (v *visit) addEnd(c *card, group []*answered, blocks []*fsm.Block) {
 func (v *visit) addButton(c *card, group []*answered, blocks []*fsm.Block) {
 	var fixed []customers.Fixed
 	var from time.Time
-	liftable, onTrial, startsTrial := len(blocks) > 0, false, false
+	liftable, onTrial, startsTrial := len(blocks) > 0 && len(manualOf(group)) == 0, false, false
 	for _, i := range group {
 		if i.live && i.answer.OnTrial {
 			onTrial = true
@@ -114,7 +128,15 @@ func (v *visit) addButton(c *card, group []*answered, blocks []*fsm.Block) {
 	default:
 		hint = v.texts.Text("page_lifts")
 	}
-	v.offer(c, fixed, hint, startsTrial)
+	v.offer(c, fixed, hint, startsTrial || v.blockedSinceClick(fixed, blocks))
+}
+
+// blockedSinceClick reports whether a block has begun after the customer has last pressed the button. Its mail invites them to do so again.
+func (v *visit) blockedSinceClick(all []customers.Fixed, blocks []*fsm.Block) bool {
+	return slices.ContainsFunc(all, func(fixed customers.Fixed) bool {
+		click, clicked := customers.KindFixed.Object(v.view, fixed.Incident)
+		return clicked && slices.ContainsFunc(blocks, func(b *fsm.Block) bool { return b.Index > click.Revision })
+	})
 }
 
 // keptClosed reports whether other restrictions of a VM stop some of the packets that these blocks stop.
@@ -131,11 +153,11 @@ func (v *visit) keptClosed(id string, blocks []*fsm.Block) bool {
 }
 
 // offer gives a card the button "I have fixed it", unless the customer has just pressed it and it would do nothing new.
-func (v *visit) offer(c *card, all []customers.Fixed, hint string, startsTrial bool) {
+func (v *visit) offer(c *card, all []customers.Fixed, hint string, isNews bool) {
 	for _, fixed := range all {
 		id := fixed.Incident + fixed.Block
 		said, known := customers.KindFixed.Get(v.view, id)
-		if !known || v.now.Sub(said.At) >= sayPause || startsTrial {
+		if !known || v.now.Sub(said.At) >= sayPause || isNews {
 			c.Fixed, c.Hint, v.out.offers = id, hint, append(v.out.offers, all)
 			return
 		}

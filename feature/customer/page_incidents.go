@@ -25,7 +25,8 @@ type answered struct {
 	incident.Incident
 	object     *fsm.Object
 	answer     shared.Response
-	blocks     []*fsm.Block // in force
+	blocks     []*fsm.Block // of the policy, in force
+	manual     []*fsm.Block // that staff have set against it
 	live       bool         // the policy is still in charge
 	overridden bool         // a person has changed one of its blocks
 	pending    bool         // it is abuse by a VM that the customer still has, and it goes on or is still blocked
@@ -65,7 +66,7 @@ func (v *visit) addIncidents() (described map[string]bool) {
 		}
 		v.out.Current = append(v.out.Current, v.abuseCard(group))
 		for _, i := range group {
-			for _, b := range i.blocks {
+			for _, b := range slices.Concat(i.blocks, i.manual) {
 				described[b.ID] = true
 			}
 		}
@@ -87,7 +88,24 @@ func (v *visit) readAnswer(i *answered) {
 	}
 	vm, known := v.view.VM(i.VM)
 	owned := known && vm.ConfirmedOwner() == v.account && !retention.Deleted(v.view, vm, v.now)
-	i.pending = owned && customers.IsAbuse(i.Kind) && (i.Ended == nil || len(i.blocks) > 0)
+	if owned && customers.IsAbuse(i.Kind) {
+		v.readManualBlocks(i)
+		i.pending = i.Ended == nil || len(i.blocks)+len(i.manual) > 0
+	}
+}
+
+// readManualBlocks finds the blocks with which staff have responded to abuse. During a trial they keep their own cards and buttons,
+// because the incident has no button then.
+func (v *visit) readManualBlocks(i *answered) {
+	if v.view.WatchOnly() || i.live && i.answer.OnTrial {
+		return
+	}
+	for _, id := range manualBlocks(v.view, &customers.Fixed{VM: i.VM, Incident: i.object.ID}) {
+		b, _ := v.view.Block(id)
+		if shared.IsAgainst(b, &i.Incident) && v.explains(b) && !v.secrets.Hides(b, v.account) {
+			i.manual = append(i.manual, b)
+		}
+	}
 }
 
 // incidentCard says what has happened in the incidents of one event, and when.
