@@ -2,6 +2,7 @@ package customermail
 
 import (
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/palisade/palisade/feature/internal/customers"
@@ -10,7 +11,8 @@ import (
 	"github.com/palisade/palisade/internal/state/retention"
 )
 
-// mutePolicy says what is not mailed: secrets, debts that billing announces, and anything about a VM with a case of child abuse.
+// mutePolicy says what is not mailed: secrets, debts that billing announces, the gates of policies, and anything about a VM with a case of
+// child abuse.
 type mutePolicy struct {
 	secrets    customers.Secrets
 	mailUnpaid bool
@@ -25,6 +27,9 @@ func newMutePolicy(view *fsm.View, now time.Time) mutePolicy {
 // mutes reports whether mails about a block are suppressed for an account. vm is the id of the affected VM, or "" for an app.
 func (p mutePolicy) mutes(b *fsm.Block, account, vm string) bool {
 	if p.secrets.Of(b, account) != customers.Public || p.mutesVM(vm) {
+		return true
+	}
+	if b.IsGate() && strings.HasPrefix(b.Actor, "policy:") { // it comes and goes with each flood, and asks nothing of the customer
 		return true
 	}
 	return b.Reason == fsm.ReasonUnpaid && !p.mailUnpaid && b.MailCustomer != "yes"

@@ -193,6 +193,17 @@ func TestWhatIsNotMailed(t *testing.T) {
 	b.want(0, "")
 }
 
+func TestOnlyAGateOfStaffIsMailed(t *testing.T) {
+	b := newBed(t)
+	gate := fsm.AddBlock{Target: fsm.Target{VM: "a1"}, Terms: fsm.Terms{Kind: fsm.Gate}, Reason: fsm.ReasonAttack, Duration: time.Hour}
+	id := b.as("policy:attacks", gate).Block.ID
+	b.want(0, "")
+	b.lift(id)
+	b.want(longestWait, "")
+	b.block(gate)
+	b.want(0, "alice started")
+}
+
 func TestSettingsAndRestoresCauseNoMails(t *testing.T) {
 	b := newBed(t)
 	b.Apply(shared.CustomerMails.Delete(settingsID, 0))
