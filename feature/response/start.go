@@ -82,7 +82,8 @@ func startResponse(ctx context.Context, f api.Fleet, in *startInput) (*feature.O
 	if in.Plan != "" && in.Plan != a.plan(view) {
 		return nil, api.Refuse(wire.CodeConflict, "the policies have changed since these steps were suggested, so nothing was started")
 	}
-	if a.State != stateActing {
+	if a.State != stateActing || a.OnTrial {
+		a.endTrial()
 		a.State, a.By = stateActing, f.Caller(ctx) // the leader sets Until
 		old, _ := kindResponse.Object(view, in.ID)
 		if _, err := f.Propose(ctx, in.WriteInput, kindResponse.Put(in.ID, a, old), api.Fields{}); err != nil {

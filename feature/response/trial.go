@@ -51,7 +51,7 @@ func (s *situation) trial() (d decision, ok bool) {
 	case a.State != stateActing && a.State != stateOver:
 		return d, false
 	case a.OnTrial && a.State == stateActing && s.returned():
-		a.OnTrial, a.Taken = false, 0 // all steps that are due are taken again
+		a.endTrial()
 		return decision{response: &a}, true
 	case a.OnTrial || a.TrialFrom.IsZero() || s.fixed.Before(a.TrialFrom) || s.policy == nil:
 		return d, false
@@ -64,6 +64,13 @@ func (s *situation) trial() (d decision, ok bool) {
 	a.TrialFrom = s.trialFrom(&a)
 	d.response = &a
 	return d, true
+}
+
+// endTrial ends a trial, if there is one. All steps that are due are then taken again.
+func (a *Response) endTrial() {
+	if a.OnTrial {
+		a.OnTrial, a.Taken = false, 0
+	}
 }
 
 // maxTrials is the number of trials that a response remembers. Because of their pauses, fewer than that fit into rememberedFor.

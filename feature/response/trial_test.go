@@ -171,6 +171,21 @@ func TestATrialOfMeasuredAbuse(t *testing.T) {
 	})
 }
 
+func TestStaffCanEndATrial(t *testing.T) {
+	leading(t, `{"on":["mail"],"mode":"act","lasts":"1h","trial":true,"steps":[{"kind":"abused"}]}`, func(t *testing.T, f *fleet) {
+		f.incident("i1", "vm-1", "mail", false)
+		f.fixed("i1")
+		want(t, "on trial", f.blocks("vm-1"), "ports lifted 60m")
+		for range 2 {
+			if status := f.call("root", http.MethodPost, "/v1/answers/i1/start", "", nil); status != http.StatusOK {
+				t.Fatalf("status %d", status)
+			}
+			time.Sleep(time.Second)
+			want(t, "after the start", f.blocks("vm-1"), "ports lifted 60m, ports active 60m")
+		}
+	})
+}
+
 func TestNoTrialUnlessThePolicyAllowsIt(t *testing.T) {
 	leading(t, spam, func(t *testing.T, f *fleet) {
 		f.incident("i1", "vm-1", "mail", false)
