@@ -23,6 +23,8 @@ const (
 // activityLog keeps the connections by which abuse reports are checked, also through a restart of the agent. VMs that have left the node
 // stay in it, so that the nodes together know the past of a VM that migrates. Its methods are safe for concurrent use.
 type activityLog struct {
+	suppressed func(vm string) bool // see isSuppressed; may be nil
+
 	mu sync.Mutex
 	of map[string]*vmActivity
 }
@@ -92,7 +94,7 @@ func (l *activityLog) add(end time.Time, now map[string]volume) {
 			latest.Counts[i] = uint32(math.Round(float64(v.values[mailOut+column(i)]) * fineStep.Seconds()))
 		}
 		l.of[id].addPeriod(latest)
-		l.of[id].addToDay(latest)
+		l.of[id].addToDay(latest, l.suppressed != nil && l.suppressed(id))
 	}
 	if !end.Truncate(coarseStep).Equal(end) {
 		return
@@ -135,13 +137,17 @@ func (a *vmActivity) addPeriod(latest countedPeriod) {
 	a.Periods = append(a.Periods, latest)
 }
 
-func (a *vmActivity) addToDay(latest countedPeriod) {
+// addToDay adds a period to its day. A suppressed one does not count as known: it says nothing about what the VM normally does.
+func (a *vmActivity) addToDay(latest countedPeriod, suppressed bool) {
 	if begin := latest.slot(time.Minute); a.minute.Begin != begin {
 		a.minute = countedPeriod{Begin: begin}
 	}
 	a.minute.extend(latest)
 	if begin := latest.slot(usage.DayLength); len(a.Days) == 0 || a.Days[len(a.Days)-1].Begin != begin {
 		a.Days = append(a.Days, countedDay{Begin: begin})
+	}
+	if suppressed {
+		return
 	}
 	today := &a.Days[len(a.Days)-1]
 	today.Seconds += latest.End - latest.Begin

@@ -43,7 +43,10 @@ type answering struct {
 
 func (a answering) Ask(ctx context.Context, _ string, q fsm.Query) (fsm.Report, error) {
 	topic, answer := askAttempts.By(a.detector.Attempts)
-	return featuretest.Answer(ctx, map[string]fsm.Answerer{topic: answer}, q), nil
+	gateTopic, gateAnswer := askGateEffects.By(a.detector.GateEffects)
+	report := featuretest.Answer(ctx, map[string]fsm.Answerer{topic: answer, gateTopic: gateAnswer}, q)
+	report.Enforced = a.View().Index()
+	return report, nil
 }
 
 func (s *scene) wantAttempts(query, want string) {

@@ -152,6 +152,7 @@ func (d *detector) look(now time.Time, stepped bool, traffic map[string]detect.M
 	}
 	if d.steps++; d.steps%adoptEvery == 0 {
 		adopt()
+		freezeHabits(view, d.habits)
 	}
 	d.wakeIfDue()
 	return d.least
@@ -312,6 +313,7 @@ func (d *detector) measure(o *open, r *detect.Rule, m *detect.Moment, blocks []*
 	}
 	s, some := d.discarded[o.record.VM]
 	if !some {
+		o.passed = counted
 		return counted, counted, false
 	}
 	passed = s.passed(r, m)

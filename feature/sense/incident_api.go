@@ -38,12 +38,15 @@ func incidents(ctx context.Context, f api.Fleet, in *incidentsInput) (*feature.O
 	all := newestFirst(f.View(), vm)
 	out := Incidents{Items: []Listed{}, Total: len(all)}
 	out.Items = append(out.Items, all[:min(len(all), in.Limit)]...)
+	var shown []*Listed
 	for i := range out.Items {
+		shown = append(shown, &out.Items[i])
 		out.Items[i].setBlocked(ctx, f, func() *incident.Summary {
 			record, _ := kindRecord.Get(f.View(), out.Items[i].ID)
 			return record.summary()
 		})
 	}
+	setGateEffects(ctx, f, shown...)
 	return &feature.Output[Incidents]{Body: out}, nil
 }
 
@@ -56,6 +59,7 @@ type Detailed struct {
 	Listed
 	Details
 	ActiveBlocks []string `json:"active_blocks,omitempty" doc:"Ids of the blocks against this incident that are still in force, also after its end"`
+	PeakMayBeLow bool     `json:"peak_may_be_low,omitempty" doc:"The VM was blocked, or its rate is still rising, so the peak is no basis for a threshold"`
 }
 
 func getOne(ctx context.Context, f api.Fleet, in *incidentInput) (*feature.Output[Detailed], error) {
@@ -74,6 +78,8 @@ func getOne(ctx context.Context, f api.Fleet, in *incidentInput) (*feature.Outpu
 	out := Detailed{Listed: listed(f.View(), in.ID, found.Incident, new(tenancy.Reader)), Details: found.Details}
 	out.ActiveBlocks = shared.ActiveBlocksOf(f.View(), in.ID)
 	out.setBlocked(ctx, f, found.summary)
+	setGateEffects(ctx, f, &out.Listed)
+	out.PeakMayBeLow = incident.KindOf(found.Kind).FromVM && found.peakIsUnreliable(0)
 	return &feature.Output[Detailed]{Body: out}, nil
 }
 
@@ -238,6 +244,10 @@ func listed(view *fsm.View, id string, i incident.Incident, past *tenancy.Reader
 	if now, ok := view.VM(i.VM); ok && now.Owner != i.Owner {
 		l.OwnerNow = now.Owner
 	}
+	if i.Ended == nil {
+		response, _ := shared.Responses.Get(view, id)
+		l.OnTrial = response.OnTrial && response.State == "acting"
+	}
 	return l
 }
 
@@ -247,7 +257,10 @@ type Listed struct {
 	incident.Incident
 	OwnerNow string `json:"owner_now,omitempty" doc:"Present owner of the VM, if it has changed since the incident began"`
 	Blocked  bool   `json:"blocked" doc:"A block stops the traffic of this incident now"`
-	Gated    bool   `json:"gated,omitempty" doc:"A gate protects the attacked VM now"`
+	Gated    bool   `json:"gated,omitempty" doc:"The attacked VM has a gate now; gate_effect says whether that helps"`
+	OnTrial  bool   `json:"on_trial,omitempty" doc:"The customer has said that they have fixed it, so the policy's blocks are lifted until the abuse returns"`
+
+	GateEffect *GateEffect `json:"gate_effect,omitempty" doc:"Of an open incident behind a gate; missing if its node does not answer"`
 	// Restriction is missing if no block applies.
 	Restriction *wire.Restriction `json:"restriction,omitempty" doc:"What blocks do to the VM or account now"`
 }

@@ -127,6 +127,9 @@ func (d *Detailed) text(kindName string) string {
 	} else {
 		line("peak", "%s %s; from %s on it is an incident", incident.Figure(d.Peak), kind.Unit, incident.Figure(d.Ceiling))
 	}
+	if d.PeakMayBeLow {
+		line("", "the VM was blocked, or its rate is still rising, so its real rate may be higher")
+	}
 	if e := d.Expected; e != nil {
 		line("expected", "%s; marked by %s on %s", expectedText(d.Kind, e), e.By, text.Time(e.At))
 	}
@@ -140,14 +143,21 @@ func (d *Detailed) text(kindName string) string {
 	for _, b := range d.Blocks {
 		label := "blocked"
 		if b.Kind == string(fsm.Gate) { // filters are not listed here
-			label = "protected"
+			label = "gated"
 		}
 		line(label, "%s, %s by %s, since %s: %s", b.Block, b.Kind, b.By, text.Time(b.Since), b.Reason)
 	}
 	if len(d.Blocks) == 0 {
 		line("blocked", "%s", yesNo(d.Blocked && incident.IsQuota(d.Kind)))
 	}
-	if d.Ended == nil && d.Restriction != nil && !d.Blocked {
+	if d.OnTrial {
+		line("on trial", "the customer says that it is fixed; to block it again now: palisade response start %s", d.ID)
+	}
+	switch {
+	case d.Ended != nil, d.Blocked:
+	case d.Gated:
+		line("now", "%s", d.GateEffect.Text(d.Kind))
+	case d.Restriction != nil:
 		line("not stopped", "it is only %s", d.Restriction.Text())
 	}
 	if !incident.IsQuota(d.Kind) && d.Network == "" && d.Case == nil {

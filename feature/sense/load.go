@@ -25,7 +25,7 @@ func (d *detector) learnLoads(traffic map[string]detect.Moment) {
 	due := d.steps%publishLoadsEvery == 0 || len(d.discarded) > 0
 	var vms []string
 	for vm, m := range traffic {
-		if inIncident[vm] {
+		if inIncident[vm] || d.habits[vm].Frozen {
 			d.habits[vm].Load.Skip()
 		} else {
 			d.habits[vm].Load.Learn(&m, d.discarded[vm].gated.packets >= fewPackets)

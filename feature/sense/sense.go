@@ -87,6 +87,7 @@ func newFeature(open func(n *feature.Node, counters string) counterReader) featu
 		}
 		m := &mover{detector: d, sampler: s}
 		p := newPast(s)
+		p.log.suppressed = func(vm string) bool { return isSuppressed(n.View(), vm) }
 		answers := map[string]fsm.Answerer{}
 		add := func(topic string, answer fsm.Answerer) { answers[topic] = answer }
 		add(askTop.By(s.Top))
@@ -96,6 +97,7 @@ func newFeature(open func(n *feature.Node, counters string) counterReader) featu
 		add(usage.AskActivity.By((&activity{past: p, view: n.View, now: n.Now}).Answer))
 		add(askIncident.By(d.Current))
 		add(askAttempts.By(d.Attempts))
+		add(askGateEffects.By(d.GateEffects))
 		add(askDiscarded.By(d.Discarded))
 		add(askLoads.By(d.TakeLoads))
 		add(askArrived.By(m.Take))

@@ -32,7 +32,7 @@ func (l *Listed) setBlocked(ctx context.Context, f api.Fleet, seen func() *incid
 	l.Gated = gated(&r, l.Kind)
 }
 
-// gated reports whether an incident is an attack, and a gate protects its victim.
+// gated reports whether an incident is an attack, and its victim has a gate.
 func gated(r *fsm.Restriction, kind string) bool {
 	if incident.KindOf(kind).FromVM || incident.IsQuota(kind) {
 		return false
@@ -148,8 +148,12 @@ func nearlyAll(shares []incident.Share) (all []flow) {
 // blockedText says in a word whether an incident is stopped.
 func (l *Listed) blockedText() string {
 	switch {
+	case l.OnTrial && !l.Blocked:
+		return "no, on trial"
 	case l.Blocked || l.Restriction == nil:
 		return yesNo(l.Blocked)
+	case l.Gated && l.Ended == nil:
+		return l.GateEffect.word()
 	case l.Gated:
 		return "gate"
 	case l.Restriction.Verdict == wire.VerdictUncertain:

@@ -33,6 +33,8 @@ type Habit struct {
 	At     float64 // value of detector.passed when the VM was judged last
 
 	Load UsualLoad
+	// Frozen is set while blocks keep the VM's traffic low. Usual values are then neither learned nor forgotten.
+	Frozen bool
 
 	Unusual []Unusual
 	Clock   float64 // in steps; it advances with them, and callers may set it to the Unix time
@@ -50,7 +52,9 @@ func (h *Habit) Prepare(all []Rule) {
 
 // pass advances the time by some steps. At the end of a period, the ordinary values of the period before become usual.
 func (h *Habit) pass(steps float64) {
-	h.Steps += steps
+	if !h.Frozen {
+		h.Steps += steps
+	}
 	h.Clock += steps
 	if h.passed += steps; h.passed < settleSteps {
 		return
@@ -71,8 +75,10 @@ func (h *Habit) Rest(steps float64) {
 	}
 	h.pass(steps)
 	for i := range h.Usual {
-		h.Usual[i] *= Fade(steps)
-		h.Unusual[i].Adapted *= Fade(steps)
+		if !h.Frozen {
+			h.Usual[i] *= Fade(steps)
+			h.Unusual[i].Adapted *= Fade(steps)
+		}
 		h.excess[i] = max(0, h.excess[i]-steps)
 	}
 }
@@ -144,6 +150,9 @@ func Judge(all []Rule, thresholds []float64, h *Habit, m *Moment, passed float64
 
 // learn lets a value become usual: soon if it is ordinary, else slowly.
 func (h *Habit) learn(i int, value float64, ordinary bool, passed float64) {
+	if h.Frozen {
+		return
+	}
 	u := &h.Unusual[i]
 	if ordinary {
 		h.Usual[i] *= Fade(passed)

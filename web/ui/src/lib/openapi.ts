@@ -992,6 +992,7 @@ export interface components {
             end_reason?: "quiet" | "expected" | "threshold" | "port_closed" | "vm_stopped" | "vm_gone" | "period_over" | "quota_reset" | "quota_changed" | "quota_used" | "closed" | "unconfirmed";
             ended?: string;
             expected?: components["schemas"]["ExpectedTraffic"];
+            gate_effect?: components["schemas"]["GateEffect"];
             gated?: boolean;
             id: string;
             /** @enum {string} */
@@ -1002,9 +1003,11 @@ export interface components {
             name: string;
             network?: string;
             node: string;
+            on_trial?: boolean;
             owner?: string;
             owner_now?: string;
             peak: number;
+            peak_may_be_low?: boolean;
             restriction?: components["schemas"]["Restriction"];
             seen?: components["schemas"]["Seen"];
             sustained?: number;
@@ -1499,6 +1502,12 @@ export interface components {
         FrozenProfiles: {
             items: components["schemas"]["FrozenProfile"][];
         };
+        GateEffect: {
+            dropped: number;
+            passed: number;
+            /** @enum {string} */
+            state: "holds" | "partial" | "idle" | "paused";
+        };
         Gateway: {
             bearer?: string;
             body?: string;
@@ -1900,6 +1909,7 @@ export interface components {
             end_reason?: "quiet" | "expected" | "threshold" | "port_closed" | "vm_stopped" | "vm_gone" | "period_over" | "quota_reset" | "quota_changed" | "quota_used" | "closed" | "unconfirmed";
             ended?: string;
             expected?: components["schemas"]["ExpectedTraffic"];
+            gate_effect?: components["schemas"]["GateEffect"];
             gated?: boolean;
             id: string;
             /** @enum {string} */
@@ -1907,6 +1917,7 @@ export interface components {
             name: string;
             network?: string;
             node: string;
+            on_trial?: boolean;
             owner?: string;
             owner_now?: string;
             peak: number;
@@ -4053,6 +4064,7 @@ export const flowTotalDirectionValues: ReadonlyArray<FlattenedDeepRequired<compo
 export const flowTotalVerdictValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["FlowTotal"]["verdict"]> = ["pass", "drop", "reject", "redirect", "limit", "unknown"];
 export const flowTotalWouldValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["FlowTotal"]["would"]> = ["drop", "reject", "redirect", "limit", "unknown"];
 export const followFollowValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Follow"]["follow"]> = ["name", "mac", "address"];
+export const gateEffectStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["GateEffect"]["state"]> = ["holds", "partial", "idle", "paused"];
 export const gossipKeyStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["GossipKey"]["state"]> = ["added", "primary", "old"];
 export const incidentSeverityValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Incident"]["severity"]> = ["critical", "warning"];
 export const invitationRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Invitation"]["role"]> = ["back", "front"];
@@ -4309,6 +4321,7 @@ export type FrontPeer = components["schemas"]["FrontPeer"];
 export type FrozenDecision = components["schemas"]["FrozenDecision"];
 export type FrozenProfile = components["schemas"]["FrozenProfile"];
 export type FrozenProfiles = components["schemas"]["FrozenProfiles"];
+export type GateEffect = components["schemas"]["GateEffect"];
 export type Gateway = components["schemas"]["Gateway"];
 export type GossipKey = components["schemas"]["GossipKey"];
 export type Guard = components["schemas"]["Guard"];
