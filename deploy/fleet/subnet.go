@@ -49,6 +49,9 @@ func (s subnet) pool() netip.Prefix { return netip.PrefixFrom(s.addrs(7, 16, 0, 
 // lent returns the address of the i-th lent machine.
 func (s subnet) lent(i int) netip.Addr { return s.addrs(200, i, 0, 0)[0] }
 
+// stranger returns the i-th unprotected address of the outside host.
+func (s subnet) stranger(i int) netip.Addr { return s.addrs(250, i, 0, 0)[0] }
+
 // addrs returns the addresses 10.N.C.D and fdN::GROUP:HOST.
 func (s subnet) addrs(c, d, group, host int) []netip.Addr {
 	digits := byte(s/10<<4 | s%10) // subnet 90 is 10.90.0.0/16 and fd90::/64

@@ -38,6 +38,18 @@ func (s state) outsideAddrs() []netip.Addr {
 	return s.Subnet.client().node(1)
 }
 
+// AddStranger gives the outside host its n-th further IPv4 address, from 1 to 254, and returns it. Unlike the host's own addresses, it is
+// not protected, so nodes treat it like any address of the Internet.
+func (f *Fleet) AddStranger(ctx context.Context, n int) (netip.Addr, error) {
+	s := f.snapshot()
+	network, device := s.Subnet, "br0"
+	if s.Segments > 1 {
+		network, device = s.Subnet.client(), "eth0"
+	}
+	address := network.stranger(n)
+	return address, ip(ctx, s.outside(), fmt.Sprintf("address replace %s/32 dev %s", address, device))
+}
+
 // outsideNetwork makes the host outside the fleet, and the bridge that connects the nodes to it. If the nodes are in several segments, a
 // router with a bridge for each segment takes the place of that bridge.
 func (f *Fleet) outsideNetwork(ctx context.Context) error {

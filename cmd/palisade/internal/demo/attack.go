@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/feature/sense"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -23,6 +24,9 @@ const (
 	echoLimit = time.Minute
 )
 
+// The numbers of the outside host's further addresses. Its own is protected, so it would not show how strangers are treated.
+const clientHost, attackerHost = 1, 2
+
 // Attack is a flood from the demo's outside host against one of its VMs, beside a client with a TCP connection to that VM.
 type Attack struct {
 	Fleet  *fleet.Fleet
@@ -33,12 +37,12 @@ type Attack struct {
 
 // Run ends after Limit, or when the VM has moved and has answered the client from its new node.
 func (a Attack) Run(ctx context.Context) error {
-	client, err := a.dial(ctx, "tcp", "7")
+	client, err := a.dial(ctx, clientHost, "tcp", "7")
 	if err != nil {
 		return fmt.Errorf("%s does not answer; see whether it is blocked with: palisade vm show %[1]s (%w)", a.Victim.Name, err)
 	}
 	defer client.Close()
-	attacker, err := a.dial(ctx, "udp", "9")
+	attacker, err := a.dial(ctx, attackerHost, "udp", "9")
 	if err != nil {
 		return err
 	}
@@ -62,10 +66,18 @@ func (a Attack) Run(ctx context.Context) error {
 }
 
 // dial opens a socket in the namespace of the outside host, from which no packet can leave the demo.
-func (a Attack) dial(ctx context.Context, network, port string) (conn net.Conn, err error) {
+func (a Attack) dial(ctx context.Context, host int, network, port string) (conn net.Conn, err error) {
+	source, err := a.Fleet.AddStranger(ctx, host)
+	if err != nil {
+		return nil, err
+	}
+	var local net.Addr = &net.TCPAddr{IP: source.AsSlice()}
+	if network == "udp" {
+		local = &net.UDPAddr{IP: source.AsSlice()}
+	}
 	outside := strings.TrimSuffix(a.Fleet.Nodes()[0].Netns, "1") + "0"
 	err = fleet.Inside(outside, func() (err error) {
-		d := net.Dialer{Timeout: 10 * time.Second}
+		d := net.Dialer{Timeout: 10 * time.Second, LocalAddr: local}
 		conn, err = d.DialContext(ctx, network, net.JoinHostPort(a.Victim.Addresses[0], port))
 		return err
 	})
@@ -84,17 +96,13 @@ func flood(ctx context.Context, conn io.Writer) {
 	}
 }
 
-// watch uses the client's connection, and reports the incident and the move.
+// watch uses the client's connection, and reports the incident, the effect of a gate, and the move.
 func (a Attack) watch(ctx context.Context, client net.Conn) error {
 	var slowest time.Duration
-	var incident string
+	var reported sense.Listed
 	node := a.Victim.Node
 	for node == a.Victim.Node && loop.Sleep(ctx, 200*time.Millisecond) {
-		if incident == "" {
-			if incident = a.incident(ctx); incident != "" {
-				a.Report("the flood is detected: palisade incident show " + incident)
-			}
-		}
+		a.reportIncident(ctx, &reported)
 		var vm struct{ Node string }
 		if a.Fleet.Call(ctx, a.Victim.Node, http.MethodGet, "/v1/vms/"+a.Victim.VM, nil, &vm) == nil && vm.Node != "" {
 			node = vm.Node
@@ -114,19 +122,25 @@ func (a Attack) watch(ctx context.Context, client net.Conn) error {
 	return nil
 }
 
-// incident returns the id of the VM's open incident for this flood, or "" if none is known yet.
-func (a Attack) incident(ctx context.Context) string {
-	var incidents struct {
-		Items []struct{ ID, VM, Kind, Ended string }
+// reportIncident reports what is new about the VM's open incident for this flood, and notes that in reported.
+func (a Attack) reportIncident(ctx context.Context, reported *sense.Listed) {
+	var incidents sense.Incidents
+	if a.Fleet.Call(ctx, a.Victim.Node, http.MethodGet, "/v1/incidents?vm="+a.Victim.VM, nil, &incidents) != nil {
+		return // the next round asks again
 	}
-	if a.Fleet.Call(ctx, a.Victim.Node, http.MethodGet, "/v1/incidents", nil, &incidents) == nil {
-		for _, i := range incidents.Items {
-			if i.VM == a.Victim.VM && i.Kind == "flood_in" && i.Ended == "" {
-				return i.ID
-			}
+	for _, i := range incidents.Items {
+		if i.Kind != "flood_in" || i.Ended != nil {
+			continue
+		}
+		if i.ID != reported.ID {
+			reported.ID = i.ID
+			a.Report("the flood is detected: palisade incident show " + i.ID)
+		}
+		if e := i.GateEffect; e != nil && (reported.GateEffect == nil || reported.GateEffect.State != e.State) {
+			reported.GateEffect = e
+			a.Report(e.Text(i.Kind))
 		}
 	}
-	return ""
 }
 
 func echo(conn net.Conn) error {
