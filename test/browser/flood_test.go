@@ -69,7 +69,7 @@ func TestAFloodedVMIsProtectedInTwoClicks(t *testing.T) {
 			b.until("its button is on the screen", onScreen("Start now"))
 			b.click("Start now")
 		})
-		b.until("the overview says that it is protected", `document.querySelector('[data-gated]')`)
+		b.until("the overview says that the flood is held back", `document.querySelector('[data-gated=holds]')`)
 		l.Eventually(t, "the flood ends before the victim", func() error {
 			from, before := time.Now(), reached()
 			time.Sleep(time.Second) // to measure a rate takes some time

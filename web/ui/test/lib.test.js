@@ -99,17 +99,20 @@ test('only what needs a person is listed, and a seen line returns when it gets w
   assert.equal(lines(100)[2].count, 5);
   assert.ok(markOf(lines(110)[1], lines(100)));
   assert.ok(!markOf(lines(200)[1], lines(100)));
-  const flood = (gated) => linesOf({ problems: [], incidents: [{ id: 'flood', peak: 100, gated }], claims: [], due: [] });
-  assert.ok(!markOf(flood(false)[0], flood(true)));
+  const flood = (state) =>
+    linesOf({ problems: [], incidents: [{ id: 'flood', peak: 100, gated: true, gate_effect: state && { state } }], claims: [], due: [] });
+  assert.ok(!markOf(flood('idle')[0], flood('holds')));
+  const urgent = ['holds', 'paused', 'partial', 'idle', undefined].map((state) => flood(state)[0].urgent);
+  assert.deepEqual(urgent, [false, false, true, true, true]);
 });
 
-test('a running attack comes first, also if it waits for approval, until a gate protects its victim', async () => {
+test('a running attack comes first, also if it waits for approval, until a gate holds it back', async () => {
   const { linesOf } = await vite.ssrLoadModule('/src/lib/needs.ts');
   const lines = linesOf({
     problems: [{ node: 'n', code: 'cpu', severity: 'warning' }, { node: 'n', code: 'disk', severity: 'critical' }], claims: [], due: [],
     incidents: [
-      { id: 'gated', kind: 'udp_flood', gated: true }, { id: 'spam', kind: 'mail' }, { id: 'flood', kind: 'syn_flood' },
-      { id: 'waits', kind: 'udp_flood' }, { id: 'waits-gated', kind: 'udp_flood', gated: true },
+      { id: 'gated', kind: 'udp_flood', gate_effect: { state: 'holds' } }, { id: 'spam', kind: 'mail' }, { id: 'flood', kind: 'syn_flood' },
+      { id: 'waits', kind: 'udp_flood' }, { id: 'waits-gated', kind: 'udp_flood', gate_effect: { state: 'holds' } },
     ],
     proposals: [
       { incident: 'case', kind: 'report_mail' }, { incident: 'quota', kind: 'traffic_day' },

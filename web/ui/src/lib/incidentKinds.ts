@@ -1,4 +1,5 @@
 // The kinds of incidents.
+import type { Listed } from './types';
 
 /** All kinds: first attacks on a VM, then abuse by one, then more traffic in a day or month than a threshold allows. */
 export const attacks = ['reflection', 'syn_flood', 'fragments', 'icmp_flood', 'udp_flood', 'flood_in', 'volume_in'];
@@ -19,3 +20,6 @@ export const quotas = ['traffic_day', 'traffic_month', 'quota_near', 'quota_used
 export const reported = ['guessing', 'mail', 'scan', 'flood', 'phishing', 'malware', 'copyright', 'child_abuse', 'other'].map(
   (k) => `report_${k}`,
 );
+
+/** Whether an attack is behind a gate, and its node counts no flood at the VM. */
+export const isHeldBack = (i: Pick<Listed, 'gate_effect'>) => i.gate_effect?.state === 'holds' || i.gate_effect?.state === 'paused';

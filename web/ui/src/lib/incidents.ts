@@ -2,7 +2,7 @@ import { get, path } from './api';
 import { accountTitle } from './accountNames.svelte';
 import { language, t } from './i18n.svelte';
 import type { IconName } from './icons';
-import { quotas } from './incidentKinds';
+import { isHeldBack, quotas } from './incidentKinds';
 import type { Bar } from './lanes';
 import { clauseOf, markOf, reasonOf, typeOf, wordsFor } from './restriction';
 import { href } from './router.svelte';
@@ -32,8 +32,8 @@ export function checkText({ case: c, kind, peak }: Pick<Incident, 'case' | 'kind
   return x.checks[c.check] + count + (c.confirmed_by ? `; ${x.confirmedBy(visible(who(c.confirmed_by), 40))}` : '');
 }
 
-/** Whether a block stops an incident's traffic, or a gate protects its victim. */
-export const isHandled = (i: Pick<Incident, 'blocked' | 'gated'>) => i.blocked || !!i.gated;
+/** Whether a block stops an incident's traffic, or a gate holds it back. */
+export const isHandled = (i: Pick<Incident, 'blocked' | 'gate_effect'>) => i.blocked || isHeldBack(i);
 
 /** Returns the subject of an incident: a VM, or an account or network if the incident is about all of its VMs together. */
 export function whom(i: Pick<Incident, 'vm' | 'name' | 'owner' | 'network'>): { name: string; href: string; target: Target } {

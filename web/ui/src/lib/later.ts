@@ -41,6 +41,7 @@ export const later = {
   advice: () => import('../features/filters/Advice.svelte'),
   filters: () => import('../features/filters/Panel.svelte'),
   flows: () => import('../features/flows/Panel.svelte'),
+  incidentStatus: () => import('../components/incidents/IncidentStatus.svelte'),
   ignored: () => import('../components/incidents/IgnoredDestinations.svelte'),
   thresholds: () => import('../components/incidents/ThresholdsDialog.svelte'),
   case: () => import('../features/reports/Case.svelte'),

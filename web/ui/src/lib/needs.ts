@@ -1,5 +1,5 @@
 // Decides what needs a person, and in which order.
-import { attacks, quotas, reported } from './incidentKinds';
+import { attacks, isHeldBack, quotas, reported } from './incidentKinds';
 import { groupProblems, type NodeProblem as Problem, type ProblemGroup } from './problems';
 import type { Due, FixedClaim, Listed, PolicyResponse, SeenMark } from './types';
 
@@ -25,9 +25,9 @@ function reportLines(problems: Problem[], code: string): Line[] {
   return count ? [{ kind: 'reports', key: code, level: count, urgent: code === 'report_urgent', count, since }] : [];
 }
 
-/** An incident gets worse each time its peak passes a power of two, and a case also with each new report. It also does if its gate ends. */
+/** An incident gets worse each time its peak passes a power of two, and a case also with each new report. It also does if its gate fails. */
 function levelOf(i: Listed): number {
-  if (i.gated) return 0;
+  if (isHeldBack(i)) return 0;
   return Math.floor(Math.log2(1 + Math.max(0, i.peak))) + (i.case ? seconds(i.case.last_report) : 0);
 }
 
@@ -40,9 +40,9 @@ function rankOf(line: Line): number {
   return attacks.includes(kind) ? 0 : 1;
 }
 
-/** A proposal is urgent if its incident is measured, and no gate protects the victim yet. */
+/** A proposal is urgent if its incident is measured, and no gate holds it back yet. */
 function proposalLine(response: PolicyResponse, incidents: Listed[]): Line {
-  const gated = incidents.some((i) => i.id === response.incident && i.gated);
+  const gated = incidents.some((i) => i.id === response.incident && isHeldBack(i));
   const urgent = !gated && !reported.includes(response.kind) && !quotas.includes(response.kind);
   return { kind: 'proposal', key: `proposal:${response.incident}`, level: 0, urgent, response };
 }
@@ -56,7 +56,7 @@ export function linesOf(from: { problems: Problem[]; incidents: Listed[]; propos
   return [
     ...reportCodes.flatMap((code) => reportLines(from.problems, code)),
     ...(from.proposals ?? []).map((a) => proposalLine(a, from.incidents)),
-    ...incidents.map((i): Line => ({ kind: 'incident', key: `incident:${i.id}`, level: levelOf(i), urgent: !i.case && !i.gated, incident: i })),
+    ...incidents.map((i): Line => ({ kind: 'incident', key: `incident:${i.id}`, level: levelOf(i), urgent: !i.case && !isHeldBack(i), incident: i })),
     ...from.claims.map((claim): Line => ({ kind: 'fixed', key: `fixed:${claim.id}`, level: seconds(claim.at), urgent: false, claim })),
     ...unconfirmed.map((due): Line => ({ kind: 'unconfirmed', key: `unconfirmed:${due.block.id}`, level: 0, urgent: false, due })),
     ...groupProblems(problems).map((group): Line => {

@@ -83,5 +83,5 @@ export function causeText(c: Omit<Cause, 'block' | 'target' | 'what' | 'vms' | '
 /** Says what ends a block. */
 export function endText(c: Cause): string {
   if (c.source === 'all_vms' && c.ends === 'person') return '';
-  return wordsFor(c.effect).ends[c.ends](c.ends_at ? toTheMinute(c.ends_at, language.lang) : '');
+  return wordsFor(c.effect).ends[c.ends](c.ends_at ? toTheMinute(c.ends_at, language.lang) : '', t().incidents.kinds[c.incident_kind ?? ''] ?? '');
 }

@@ -5,6 +5,7 @@
   import Do from '../components/forms/Do.svelte';
   import Expected from '../components/incidents/Expected.svelte';
   import Icon from '../components/common/Icon.svelte';
+  import IncidentStatus from '../components/incidents/IncidentStatus.svelte';
   import Later from '../components/common/Later.svelte';
   import Loading from '../components/common/Loading.svelte';
   import Name from '../components/common/Name.svelte';
@@ -20,6 +21,7 @@
   import { path } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
   import { amountOf, attacks, barOfBlock, chaptersOf, kindName, quotas, readStory, whom } from '../lib/incidents';
+  import { isHeldBack } from '../lib/incidentKinds';
   import { later } from '../lib/later';
   import { Live } from '../lib/live.svelte';
   import { block } from '../lib/respond';
@@ -30,7 +32,7 @@
   import { bytes, visible } from '../lib/text';
   import { span } from '../lib/time';
   import { who } from '../lib/who';
-  import { endText } from '../texts/incidentState';
+  import { endText, incidentState } from '../texts/incidentState';
   let { id }: { id: string } = $props();
   const live = new Live((signal) => readStory(id, signal), { of: () => id, since: () => fleet.rev.objects + fleet.rev.blocks, everyMs: 2000 });
   const story = $derived(live.value);
@@ -82,6 +84,7 @@
         <div><dt>{t().vms.id}</dt><dd class="mono">{i.id}</dd></div>
       {/snippet}
       {#if t().incidents.what[i.kind]}<p class="summary muted">{t().incidents.what[i.kind]}</p>{/if}
+      {#if i.peak_may_be_low}<p class="small muted" data-low-peak>{incidentState().peakMayBeLow}</p>{/if}
       <Proposals incident={i.id} />
     </PageHeader>
     {#if live.error}<Problem error={live.error} />{/if}
@@ -89,7 +92,9 @@
       <p class="notice" data-end-reason={i.end_reason ?? ''}><Icon name="info" /><span>{endText(i)}.
         {#if i.active_blocks}<strong>{wordsAmong(story.blocks.filter((b) => b.state === 'active')).stillOn}</strong>{:else if story.blocks.some((b) => b.state === 'lifted' || b.state === 'ended')}{wordsAmong(story.blocks).hasEnded}{/if}</span></p>
     {/if}
-    {#if i.vm && i.active_blocks}<BlockedAttempts blocks={i.active_blocks} vm={i.vm} />{/if}
+    {#if !i.ended && !i.blocked && (i.gated || i.on_trial)}
+      <div class="notice" class:warn={!isHeldBack(i)}><Icon name={isHeldBack(i) ? 'shield' : 'warn'} /><IncidentStatus incident={i} /></div>
+    {:else if i.vm && i.active_blocks}<BlockedAttempts blocks={i.active_blocks} vm={i.vm} />{/if}
     {#if i.vm && i.restriction && (!i.ended || i.active_blocks)}<Verdict subject={{ vm: i.vm }} blocks={story.blocks} banners={false} />{/if}
     {#if i.expected}{@render expected()}{/if}
     {#if i.case}<Later load={later.case} incident={i} of={i.case} onchange={() => live.soon()} />{/if}

@@ -391,7 +391,7 @@ export const en = {
   },
   needs: {
     quiet: 'No active alerts.', lastIncident: (at: string) => `No incident since ${at}.`, past: 'Activity', more: (n: number) => `and ${n} more`,
-    stop: 'Mitigate', gated: 'The VM is protected: known clients pass, and the flood is kept out.', look: 'View', nothingNew: 'No new alerts.',
+    stop: 'Mitigate', look: 'View', nothingNew: 'No new alerts.',
     mark: 'Acknowledge', unmark: 'Unacknowledge', seen: (n: number) => `${n} acknowledged`,
     seenBy: (who: string) => `Acknowledged by ${who}. The alert returns after a day, or if it gets worse.`,
     reports: (n: number) => `${n} abuse ${plural(n, 'report waits', 'reports wait')} for a decision.`,

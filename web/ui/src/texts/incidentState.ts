@@ -22,6 +22,16 @@ const en = {
   stillAttacked: (vm: string, kind: string, rate: string) => `${vm} is still under attack: ${kind}, ${rate}.`,
   getsThrough: 'This traffic would get through if the measure ended.',
   silent: (nodes: string) => `No answer from ${nodes}, so it is not known whether abuse goes on behind the block.`,
+  gate: {
+    holds: (passed: string, dropped: string) => `The flood is held back: ${dropped} are dropped, and ${passed} reach the VM.`,
+    partial: (passed: string, dropped: string) => `The gate drops only a part of the flood: ${dropped}. ${passed} still reach the VM.`,
+    idle: (passed: string) =>
+      `The gate drops nothing: ${passed} reach the VM. It passes protected addresses, known clients, and all that fits its rate.`,
+    paused: () => 'The gate is on, and the flood has paused.',
+  },
+  gateUnknown: 'The gate is on, but the VM’s node does not say whether it drops anything.',
+  onTrial: 'On trial: the customer says that it is fixed, so the policy’s blocks are lifted until the abuse returns.',
+  peakMayBeLow: 'The VM was blocked, or its rate is still rising, so its real rate may be above the peak.',
   thresholdsOf: (whom: string) => `Thresholds of ${whom}`,
   allVMs: 'all VMs',
 };
@@ -46,6 +56,17 @@ const ru: typeof en = {
   stillAttacked: (vm, kind, rate) => `Атака на ${vm} продолжается: ${kind}, ${rate}.`,
   getsThrough: 'Если снять эту меру, трафик пройдёт.',
   silent: (nodes) => `Нет ответа от ${nodes}, поэтому неизвестно, продолжается ли нарушение.`,
+  gate: {
+    holds: (passed, dropped) => `Флуд сдерживается: отбрасывается ${dropped}, до машины доходит ${passed}.`,
+    partial: (passed, dropped) => `Защита отбрасывает лишь часть флуда: ${dropped}. До машины всё ещё доходит ${passed}.`,
+    idle: (passed) =>
+      `Защита ничего не отбрасывает: до машины доходит ${passed}. ` +
+      'Она пропускает защищённые адреса, известных клиентов и всё, что укладывается в её лимит.',
+    paused: () => 'Защита включена, флуд пока прекратился.',
+  },
+  gateUnknown: 'Защита включена, но узел машины не сообщает, отбрасывает ли она что-нибудь.',
+  onTrial: 'Испытательный срок: клиент сообщил, что всё исправил, и блокировки политики сняты, пока нарушение не повторится.',
+  peakMayBeLow: 'Машина была заблокирована или её трафик ещё растёт, поэтому на деле он может быть выше пика.',
   thresholdsOf: (whom) => `Пороги: ${whom}`,
   allVMs: 'все машины',
 };

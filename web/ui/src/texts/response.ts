@@ -23,6 +23,11 @@ const en = {
   recommended: (policy: string) => `The recommended policy ${policy} takes these steps, for this incident only:`,
   own: (policy: string) => `Your policy ${policy} takes these steps:`,
   acts: (policy: string) => `The policy ${policy} is already taking these steps.`,
+  waits: (policy: string) => `The policy ${policy} is waiting to take these steps. None is in force yet.`,
+  onTrial: (policy: string) =>
+    `The customer says that it is fixed, and has a trial, so no step is in force. If the abuse returns, or if you end the trial, ` +
+    `the policy ${policy} takes these steps again:`,
+  endTrial: 'End the trial',
   ends: (lasts: string) => `The steps end by themselves ${lasts} after the incident, or later if it has come back within a day.`,
   effects: enEffects,
 };
@@ -49,6 +54,11 @@ const ru: typeof en = {
   recommended: (policy) => `Готовая политика ${policy} выполнит эти шаги, только для этого инцидента:`,
   own: (policy) => `Ваша политика ${policy} выполнит эти шаги:`,
   acts: (policy) => `Политика ${policy} уже выполняет эти шаги.`,
+  waits: (policy) => `Политика ${policy} пока ждёт. Ни один из этих шагов ещё не действует.`,
+  onTrial: (policy) =>
+    `Клиент сообщил, что всё исправил: идёт испытательный срок, и шаги не действуют. Если нарушение повторится или вы прервёте срок, ` +
+    `политика ${policy} снова выполнит эти шаги:`,
+  endTrial: 'Прервать срок',
   ends: (lasts) => `Шаги закончатся сами через ${lasts} после инцидента, или позже, если он повторился в течение суток.`,
   effects: ruEffects,
 };

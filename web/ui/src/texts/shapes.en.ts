@@ -33,15 +33,14 @@ const about = (noun: string, of: string) => ({
   over: (name: string) => `This ${noun} no longer protects ${name}.`,
   cancelled: (name: string) => `The scheduled ${noun} ${of} ${name} is cancelled.`,
   since: (why: string, at: string) => `The ${noun} was set ${why}, and has been in force since ${at}.`,
-  byPolicy: (policy: string, incident: string, at: string) =>
-    `The policy “${policy}” has protected it since ${at} because of “${incident}”.`,
+  byPolicy: (policy: string, incident: string, at: string) => `The policy “${policy}” set the ${noun} at ${at} because of “${incident}”.`,
   planned: (why: string, at: string, what: string) => `From ${at}, ${what} ${why}.`,
   ends: {
     time: (at) => `The ${noun} stays until ${at}.`,
     period: (at) => `The ${noun} stays until ${at}, or until traffic is added.`,
-    incident: () => `The ${noun} stays as long as the incident is open.`,
+    incident: (_, kind = '') => `The ${noun} stays as long as the incident${kind && ` “${kind}”`} is open.`,
     person: () => `The ${noun} stays until somebody ends it.`,
-  } as Record<Cause['ends'], (at: string) => string>,
+  } as Record<Cause['ends'], (at: string, kind?: string) => string>,
   stillOn: `Its ${noun} is still on.`,
   hasEnded: `Its ${noun} has ended.`,
   wasSet: (why: string, what: string) => `A ${noun} was set ${why}${what && `: ${what}`}`,

@@ -42,7 +42,7 @@ function about(noun: string, object: string, form: (feminine: string, masculine:
     ends: {
       time: (at) => `${name} остаётся до ${at}.`,
       period: (at) => `${name} остаётся до ${at} или пока не добавят трафик.`,
-      incident: () => `${name} остаётся, пока инцидент открыт.`,
+      incident: (_, kind = '') => `${name} остаётся, пока инцидент${kind && ` «${kind}»`} открыт.`,
       person: () => `${name} остаётся, пока ${form('её', 'его')} не снимут.`,
     },
     stillOn: `Его ${noun} ещё действует.`,

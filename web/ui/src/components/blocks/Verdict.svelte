@@ -57,11 +57,11 @@
 {#each listed.slice(0, 3) as i (i.id)}
   <div class="notice {severityOf([i])}" data-active-incident={i.kind}>
     <Icon name="siren" />
-    <p class="incident grow">
+    <div class="grow"><p class="incident">
       {#if 'account' in subject && i.vm}<Name text={i.name || i.vm} max={40} />:{/if}
       <a href={href('incidents', i.id)}><strong>{t().verdict.incident(kindName(i.kind))}</strong></a>
       {t().incidents.began} <Time at={i.began} relative />
-    </p>
+    </p>{#if i.gated || i.on_trial}<Later load={later.incidentStatus} incident={i} />{/if}</div>
     {#if !i.case && !alarm.proposed.has(i.id)}<Mitigate incident={i} />{/if}
   </div>
 {/each}

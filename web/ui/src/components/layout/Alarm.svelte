@@ -12,6 +12,8 @@
   import type { Incidents, PolicyResponses } from '../../lib/types';
   /** Ids of the incidents that were open when they were last read; null before the first time. Only other incidents cause notifications. */
   let known: Set<string> | null = null;
+  // No event says that a gate is confirmed, or what it drops.
+  const watchesGate = $derived(alarm.open.some((i) => i.gated || i.restriction?.not_in_force));
   new Live(async (signal) => {
     const read = async (limit: number) => (await get<Incidents>('/v1/incidents', { limit }, { signal })).items;
     const [first, proposed] = await Promise.all([read(100), get<PolicyResponses>('/v1/answers', { state: 'proposed' }, { signal }), readRecommended()]);
@@ -22,7 +24,7 @@
     alarm.proposals = proposed.items;
     alarm.recent = new Map(items.map((i) => [i.id, i]));
     take(items.filter((i) => !i.ended && !quotas.includes(i.kind))); // exceeded quotas last for up to a month
-  }, { since: () => fleet.rev.objects + fleet.rev.reset, gapMs: 3_000 });
+  }, { since: () => fleet.rev.objects + fleet.rev.reset, gapMs: 3_000, get everyMs() { return watchesGate ? 3_000 : 0; } });
   function take(open: Incident[]) {
     alarm.open = open;
     alarm.loaded = true;

@@ -59,7 +59,7 @@
     {@const i = line.incident}
     <a href={href('incidents', i.id)}><strong>{kindName(i.kind)}: <Name text={whom(i).name} max={40} /></strong></a>
     <span class="small muted"><Time at={i.began} relative /></span>
-    {#if i.gated}<p class="small muted" data-gated>{texts.gated}</p>{/if}
+    {#if i.gated || i.on_trial}<Later load={later.incidentStatus} incident={i} />{/if}
     {#if i.case}<p class="small muted"><bdi>{sentence(checkText(i))}</bdi></p>{/if}
   {:else if line.kind === 'unconfirmed'}
     <strong><bdi><Unbroken text={texts.unconfirmed(visible(nameOf(line.due.block), 40), toTheMinute(line.due.at, language.lang))} /></bdi></strong>

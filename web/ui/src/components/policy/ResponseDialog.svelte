@@ -13,8 +13,14 @@
   import Ask from '../forms/Ask.svelte';
   let { response: a, onclose }: { response: PolicyResponse; onclose: () => void } = $props();
   const name = $derived(visible(nameOf(a), 40));
-  const acts = $derived(a.state === 'acting');
-  const origin = $derived((acts ? response().acts : a.recommended ? response().recommended : response().own)(visible(a.policy, 40)));
+  const onTrial = $derived(a.state === 'acting' && !!a.on_trial);
+  const acts = $derived(a.state === 'acting' && !onTrial);
+  const origin = $derived(response()[originOf(a)](visible(a.policy, 40)));
+  function originOf({ taken, recommended }: PolicyResponse) {
+    if (onTrial) return 'onTrial';
+    if (acts) return taken ? 'acts' : 'waits';
+    return recommended ? 'recommended' : 'own';
+  }
   async function start(key: string) {
     const { incident, plan } = a;
     const text = t().policies.accepted(name);
@@ -24,8 +30,16 @@
   }
 </script>
 
-<Ask title="{kindName(a.kind)}: {name}" word={response().start} scope="operator" why={acts ? origin : ''} run={start} {onclose}>
+<Ask
+  title="{kindName(a.kind)}: {name}"
+  word={onTrial ? response().endTrial : response().start}
+  scope="operator"
+  why={acts ? origin : ''}
+  run={start}
+  {onclose}
+>
   <p>{origin}</p>
+  {#if acts && a.why}<p class="small muted"><bdi>{visible(a.why, 200)}</bdi></p>{/if}
   <ol class="stack">
     {#each a.steps as s, i (i)}
       <li data-step={s.kind}>
