@@ -66,7 +66,7 @@ func (l *lab) blockedSpam(t *testing.T, node, block string) float64 {
 }
 
 // TestASpammerLosesItsMailPortsAndNothingElse: a policy answers spam with a block. It must be in force on all nodes, cut off only
-// mail, and stay in force when the guest migrates.
+// mail, and stay in force when the guest migrates. Marking the incident as expected ends it.
 //
 //test:smoke detection and response, with real packets
 func TestASpammerLosesItsMailPortsAndNothingElse(t *testing.T) {
@@ -81,7 +81,7 @@ func TestASpammerLosesItsMailPortsAndNothingElse(t *testing.T) {
 	}
 	l.reaches(t, "guest1", "guest3", 25, true)
 	l.connects(t, "guest1", "guest3", 25, "0.02")
-	var block string
+	var block, incident string
 	l.Eventually(t, "the policy blocks", func() error {
 		var out response.Answers
 		if err := l.Call(t.Context(), leader, http.MethodGet, "/v1/answers?vm=guest1&state=acting", nil, &out); err != nil {
@@ -90,7 +90,7 @@ func TestASpammerLosesItsMailPortsAndNothingElse(t *testing.T) {
 		if len(out.Items) != 1 || len(out.Items[0].Blocks) != 1 {
 			return l.unanswered(t, leader)
 		}
-		block = out.Items[0].Blocks[0]
+		block, incident = out.Items[0].Blocks[0], out.Items[0].Incident
 		return nil
 	})
 	l.Eventually(t, "all nodes enforce it", func() error {
@@ -126,11 +126,47 @@ func TestASpammerLosesItsMailPortsAndNothingElse(t *testing.T) {
 	})
 	stop()
 	l.Move(t, "guest1", "node-1")
+	l.expectsSpam(t, leader, incident)
 	if err := l.Call(t.Context(), leader, http.MethodDelete, "/v1/policies/spam", nil, nil); err != nil {
 		t.Error(err)
 	}
-	if err := l.Call(t.Context(), leader, http.MethodDelete, "/v1/blocks/"+block, nil, nil); err != nil {
-		t.Error(err)
+}
+
+// expectsSpam marks the incident of guest1 as a false alarm, with the defaults. The guest must then stay free, although it sends far more
+// mail than it could behind its block.
+func (l *lab) expectsSpam(t *testing.T, node, incident string) {
+	t.Helper()
+	var marked sense.Detailed
+	if err := l.Call(t.Context(), node, http.MethodPost, "/v1/incidents/"+incident+"/expect", struct{}{}, &marked); err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { // later tests need the guest's incidents
+		ctx := context.WithoutCancel(t.Context())
+		var granted struct{ Items []struct{ ID string } }
+		err := l.Call(ctx, node, http.MethodGet, "/v1/exemptions?vm=guest1", nil, &granted)
+		for _, e := range granted.Items {
+			err = errors.Join(err, l.Call(ctx, node, http.MethodDelete, "/v1/exemptions/"+e.ID, nil, nil))
+		}
+		if err != nil {
+			t.Error(err)
+		}
+	})
+	l.reaches(t, "guest1", "guest3", 25, true)
+	server, _ := l.Ends(t, "guest3")
+	const perSecond = 500 // at most, which is no flood
+	stop := l.loops(t, "guest1", fmt.Sprintf("while sleep 0.1; do for _ in {1..%d}; do true 3<>/dev/tcp/%s/25; done; done 2>/dev/null",
+		perSecond/10, server.Addr))
+	l.Eventually(t, "the mail has long passed the provisional rate", func() error {
+		var traffic struct{ VMs []struct{ Mail float64 } }
+		if err := l.Call(t.Context(), node, http.MethodGet, "/v1/traffic?vm=guest1", nil, &traffic); err != nil {
+			return err
+		}
+		return errorUnless(len(traffic.VMs) == 1 && traffic.VMs[0].Mail > marked.Expected.Rate+2*perSecond, fmt.Sprint(traffic))
+	})
+	stop()
+	l.reaches(t, "guest1", "guest3", 25, true)
+	if got, err := l.abuse(t.Context(), node, "guest1", time.Now()); got != "" || err != nil {
+		t.Errorf("the expected mail is an incident again: %s, %v", got, err)
 	}
 }
 
