@@ -13,8 +13,8 @@ func isSuppressed(view *fsm.View, id string) bool {
 		return false
 	}
 	suppresses := func(b *fsm.Block) bool {
-		temporary := !b.EndsAt.IsZero() && !b.Target.AllVMs
-		return b.CutsOff() || temporary && !b.Protects()
+		temporary := !b.EndsAt.IsZero() && !b.Protects()
+		return b.CutsOff() || temporary
 	}
 	r := view.Restriction(vm)
 	return r.Everywhere(fsm.In, suppresses) || r.Everywhere(fsm.Out, suppresses)
