@@ -52,7 +52,8 @@ func newGates(clock func() time.Time) *gates {
 		Decide: g.decide, Render: render, Count: g.adapt,
 		Enforces: func(b *fsm.Block) bool { return b.Enforcer() == fsm.EnforcerGate },
 		Reads: func(_ *restrict.State, o *fsm.Object) bool {
-			return o.Kind == incident.Object && !incident.IsNote(o) && !incident.IsCaseID(o.ID) || o.Kind == shared.LinkName
+			return o.Kind == incident.Object && !incident.IsNote(o) && !incident.IsCaseID(o.ID) || o.Kind == shared.LinkName ||
+				o.Kind == shared.VictimPages.Name()
 		},
 		Away: func(s *restrict.State) []string { return slices.Collect(maps.Keys(linksFromHere(s))) },
 	})
@@ -108,6 +109,9 @@ func attacked(view *fsm.View) map[string]bool {
 	for o := range incident.Detected(view) {
 		if i, ok := shared.Incidents.Decode(o); ok && i.Ended == nil && !incident.KindOf(i.Kind).FromVM {
 			vms[i.VM] = true
+			for _, vm := range shared.Victims(view, o.ID) {
+				vms[vm] = true
+			}
 		}
 	}
 	return vms

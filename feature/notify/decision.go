@@ -32,6 +32,8 @@ func decisionOf(view *fsm.View, o *fsm.Object) *Occurrence {
 	} else if p.VM == "" && p.Account != "" {
 		e.Owner = line(p.Account, maxName)
 		e.Target = "account " + e.Owner
+	} else if p.Network != "" {
+		e.Target = p.Network
 	}
 	e.setLink(view)
 	return e

@@ -1,6 +1,7 @@
 package response
 
 import (
+	"cmp"
 	"context"
 	"net/http"
 	"slices"
@@ -32,7 +33,7 @@ func routes(steps func() []feature.Step) []api.Route {
 		api.Get("/v1/answers", "list-answers", "List what policies did or propose to do about incidents, the newest first",
 			fsm.ScopeViewer, listResponses),
 		settleRoute("accept", "Accept what a policy proposes: its blocks are put on the VM"),
-		settleRoute("decline", "Decline what a policy proposes, or stop it; its blocks end by themselves"),
+		settleRoute("decline", "Decline what a policy proposes, or stop it; its blocks end by themselves, and the gates of a network at once"),
 	}, policyWriter{steps}.routes(), startRoutes())
 }
 
@@ -110,17 +111,18 @@ type Answers struct {
 type ListedAnswer struct {
 	Incident string `json:"incident" doc:"Id of the incident"`
 	Response
-	Name   string        `json:"name" doc:"Name of the VM when the incident began"`
+	Name   string        `json:"name" doc:"Name of the VM when the incident began, or the network"`
 	Owner  string        `json:"owner,omitempty" doc:"Owner of the VM when the incident began"`
 	GoesOn bool          `json:"goes_on" doc:"The incident has not ended"`
 	Steps  []StepRequest `json:"steps" nullable:"false" doc:"Steps of the policy as it is now"`
 	Lasts  string        `json:"lasts,omitempty" doc:"How long the steps stay after the incident; longer if it recurs within a day"`
 
+	VMs  int    `json:"vms,omitempty" doc:"How many VMs of the network the attack has hit"`
 	Plan string `json:"plan,omitempty" doc:"Identifies the policy and the steps of a suggestion; see the parameter plan of start"`
 }
 
 func (l *ListedAnswer) whom() string {
-	return (&incident.Incident{VM: l.VM, Name: l.Name, Owner: l.Account}).Whom()
+	return (&incident.Incident{VM: l.VM, Name: l.Name, Owner: l.Account, Network: l.Network}).Whom()
 }
 
 func listResponses(_ context.Context, f api.Fleet, in *responsesInput) (*feature.Output[Answers], error) {
@@ -146,10 +148,13 @@ func listed(view *fsm.View, id string, a Response, past *tenancy.Reader) ListedA
 	if found, known := shared.Incidents.Get(view, id); known {
 		l.GoesOn = found.Ended == nil
 		found.Complete(view, past)
-		l.Name, l.Owner = found.Name, found.Owner
+		l.Name, l.Owner, l.VMs = cmp.Or(found.Name, found.Network), found.Owner, found.VMs
 	}
 	if p := a.policyIn(policies(view)); p != nil {
 		l.Steps, l.Lasts = append(l.Steps, p.Steps...), p.Lasts
+	}
+	if a.Network != "" { // the other steps are for single VMs
+		l.Steps = l.Steps[:min(1, len(l.Steps))]
 	}
 	return l
 }
@@ -170,7 +175,7 @@ func settleRoute(verb, summary string) api.Route {
 			return nil, api.Refuse(wire.CodeNotFound, "no policy has a response to incident %v", api.Echo(in.ID))
 		}
 		a, ok := kindResponse.Decode(o)
-		by, lifts := f.Caller(ctx), liftSources(f.View(), &a)
+		by, lifts := f.Caller(ctx), append(liftSources(f.View(), &a), liftGates(f.View(), in.ID, &a)...)
 		switch {
 		case !ok:
 			return nil, api.Refuse(wire.CodeUpgrade, "the response was written by a newer version")
@@ -184,8 +189,9 @@ func settleRoute(verb, summary string) api.Route {
 		a.By = by
 		if verb == "accept" {
 			a.State, a.Since = stateActing, time.Now().UTC() // the leader sets Until
+			a.allowGates(ctx, f)
 		} else {
-			a.State = stateStopped
+			a.State, a.Waiting = stateStopped, 0
 			a.end()
 		}
 		var op fsm.Op = kindResponse.Put(in.ID, a, o)

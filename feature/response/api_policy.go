@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/incident"
 )
 
 // policyWriter has the routes that take a policy.
@@ -83,6 +84,11 @@ func (w policyWriter) check(ctx context.Context, view *fsm.View, name string, bo
 	}
 	if refused := p.check(w.steps()); refused != nil {
 		return nil, refused
+	}
+	if slices.Contains(p.On, incident.Spread) {
+		if refused := checkNetworkFormat(view); refused != nil {
+			return nil, refused
+		}
 	}
 	// A file is applied to new fleets too, and again and again, so it must not follow a name that a customer can change.
 	if p.Account != "" && !api.IsSimulated(ctx) {

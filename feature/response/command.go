@@ -70,7 +70,7 @@ func (*policyLsCmd) Run(ctx context.Context, t console.Terminal) error {
 
 type policySetCmd struct {
 	Name    string   `arg:"" help:"Name of the policy."`
-	On      []string `placeholder:"KIND" scope:"" help:"Kinds of incidents, as in palisade incident thresholds, or of reports, such as report_brute_force. By default, all kinds except those about traffic quotas and reports."`
+	On      []string `placeholder:"KIND" scope:"" help:"Kinds of incidents, as in palisade incident thresholds, or of reports, such as report_brute_force. By default, all kinds except carpet bombing, and those about traffic quotas and reports."`
 	VM      string   `placeholder:"VM" xor:"whom" scope:"" help:"Only incidents of this VM: its id, or a unique name."`
 	Account string   `placeholder:"ID" xor:"whom" scope:"" help:"Only incidents of VMs of this account: its id, or its name."`
 	Mode    string   `enum:"tell,propose,act" default:"propose" scope:"" help:"tell: never block; propose: block once somebody accepts (palisade response accept); act: block automatically."`
@@ -226,12 +226,18 @@ func (l *ListedAnswer) row(t console.Terminal) []string {
 	for _, s := range l.InForce {
 		blocks = strings.TrimSpace(blocks + " " + (&StepRequest{Kind: s.Kind, Parameter: s.Parameter}).String())
 	}
+	if l.Network != "" {
+		blocks = fmt.Sprintf("gates for %d of %d VMs", l.Gated, l.VMs)
+	}
 	if l.State == stateProposed {
 		var steps []string
 		for i := range l.Steps {
 			steps = append(steps, l.Steps[i].String())
 		}
 		blocks = "would be: " + strings.Join(steps, "; ")
+		if l.Network != "" {
+			blocks += fmt.Sprintf(" for each of %d VMs", l.VMs)
+		}
 	}
 	switch {
 	case l.State != stateActing:
@@ -279,5 +285,5 @@ func settle(ctx context.Context, t console.Terminal, id, verb string) error {
 	if t.JSON() {
 		return t.PrintJSON(out)
 	}
-	return t.PrintText(fmt.Sprintf("the response to incident %s is %s\n", id, out.State))
+	return t.PrintText(fmt.Sprintf("the response to incident %s is %s\n", id, out.State) + out.gatesText())
 }

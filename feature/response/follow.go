@@ -133,6 +133,9 @@ func (a *Response) inherit(old *Response, block func(id string) (*fsm.Block, boo
 		}
 	}
 	a.Replaced, a.Restarts, a.Trials = replaced, old.Restarts+1, old.Trials
+	if old.Gated > 0 && old.State != stateStopped { // the gates of a network stay as they are
+		a.Gated, a.Handled, a.Until = old.Gated, old.Handled, old.Until
+	}
 }
 
 // liftReplaced returns the ops that lift the blocks which a response has inherited, except those that somebody has changed since.

@@ -25,14 +25,14 @@ func TestAPolicyForAllKindsOnlyProposesForLaterOnes(t *testing.T) {
 			t.Errorf("with %s, the problem is %q", data, text)
 		}
 		if text := olderPolicies(f.View()); strings.Contains(text, incident.Spread) {
-			t.Errorf("with %s, the problem names attacks on a whole network, for which no policy proposes anything: %q", data, text)
+			t.Errorf("with %s, the problem names attacks on a whole network, for which it proposes nothing: %q", data, text)
 		}
 	}
 	f.policy("all", `{"generation":1,"mode":"act","steps":[{"kind":"drop"}]}`)
 	if p := policies(f.View())[0]; p.Generation != kinds.Present() {
 		t.Errorf("a policy that is set now has the generation %d", p.Generation)
 	}
-	if p := choose(policies(f.View()), f.View(), &incident.Incident{Kind: incident.Spread, Network: "192.0.2.0/24"}); p != nil {
-		t.Error("a policy answers an attack on a whole network")
+	if p := choose(policies(f.View()), f.View(), &incident.Incident{Kind: incident.Spread, Network: "192.0.2.0/24", VMs: 5}); p != nil {
+		t.Error("a policy for all kinds answers an attack on a whole network")
 	}
 }

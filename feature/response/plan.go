@@ -29,6 +29,7 @@ type situation struct {
 	stored    *fsm.Object         // the stored response; nil if there is none
 	responses map[string]Response // of all incidents, by the incident's id
 	block     func(id string) (*fsm.Block, bool)
+	view      func() *fsm.View // the latest state; only for attacks on a network
 	policies  []NamedPolicy
 	ownerOf   func(incident string) string
 	seen      incident.Summary
@@ -110,22 +111,29 @@ func (s *situation) begin() decision {
 	}
 	a := Response{VM: s.incident.VM, Kind: s.incident.Kind, Policy: s.policy.Name, State: stateProposed, Since: s.now.UTC()}
 	if a.VM == "" {
-		a.Account = s.incident.Owner
+		a.Account, a.Network = s.incident.Owner, s.incident.Network
 	}
 	if s.previous != nil {
 		a.inherit(s.previous, s.block)
 	}
 	if s.policy.acts(a.Kind) {
-		on := actedOn(s.responses, s.policy.Name, s.now.Add(-countedFor))
+		_, again := actedOn(s.responses, s.policy.Name, s.now.Add(-countedFor))[a.target()]
+		others := s.actedOnBesides(&a)
 		takesOver := s.previous != nil && s.previous.State == stateActing
 		if takesOver { // it hits no further VM, and grants no new deadline
 			a.Since = s.previous.Since
 		}
-		if len(on) >= s.policy.MaxVMs && !slices.Contains(on, a.target()) && !takesOver {
-			a.Why = fmt.Sprintf("the policy has acted on %d VMs within an hour, its max_vms", len(on))
+		if others+max(1, s.incident.VMs) > s.policy.MaxVMs && !again && !takesOver {
+			a.Why = fmt.Sprintf("the policy has acted on %d VMs within an hour, its max_vms", others)
+			if others < s.policy.MaxVMs {
+				a.Why = fmt.Sprintf("the attack hits %d VMs, and the policy's max_vms allows only %d more", s.incident.VMs, s.policy.MaxVMs-others)
+			}
 			a.MaxVMs = s.policy.MaxVMs
 		} else {
-			a.State, a.Automatic, a.Until = stateActing, true, endOf(s.now.Add(s.ahead(&a)))
+			a.State, a.Automatic = stateActing, true
+			if a.Gated == 0 { // inherited gates are known by their end
+				a.Until = endOf(s.now.Add(s.ahead(&a)))
+			}
 		}
 	}
 	return decision{response: &a}
@@ -179,8 +187,14 @@ func (s *situation) goOn() decision {
 	}
 	ahead := s.ahead(&a)
 	renew := a.Until.Add(-ahead / 2)
+	if !s.now.Before(a.Until) { // no leader has renewed the gates of a network in time, so all VMs need new ones
+		a.Gated, a.Handled = 0, nil
+	}
 	if !s.now.Before(renew) {
 		return decision{response: &a, ops: s.moveEnd(&a, s.now.Add(ahead))}
+	}
+	if a.Network != "" {
+		return s.gateVictims(renew)
 	}
 	if s.setTimes(&a) || s.explainWait(&a) {
 		return decision{response: &a}
@@ -293,8 +307,14 @@ func endOf(t time.Time) time.Time { return t.UTC().Truncate(time.Second) }
 
 // moveEnd returns the ops that let the response's blocks end at a time.
 func (s *situation) moveEnd(a *Response, to time.Time) (ops []fsm.Op) {
+	ids := slices.Clone(a.Blocks)
+	if a.Network != "" {
+		for _, b := range networkGates(s.view(), s.id, a) {
+			ids = append(ids, b.ID)
+		}
+	}
 	a.Until = endOf(to)
-	for _, id := range a.Blocks {
+	for _, id := range ids {
 		switch b, known := s.block(id); {
 		case !known || b.State.Over():
 		case b.Paused() && !a.Until.After(b.StartsAt):

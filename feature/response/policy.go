@@ -26,7 +26,7 @@ const (
 
 // Policy says what follows an incident.
 type Policy struct {
-	On      []string      `json:"on,omitempty" nullable:"false" maxItems:"32" doc:"Kinds of incidents; if it is empty, all that exist now but those about traffic quotas and reports. For kinds of later releases it then only proposes" example:"mail"`
+	On      []string      `json:"on,omitempty" nullable:"false" maxItems:"32" doc:"Kinds of incidents; if it is empty, all that exist now but carpet bombing, and those about traffic quotas and reports. For kinds of later releases it then only proposes" example:"mail"`
 	VM      string        `json:"vm,omitempty" minLength:"1" maxLength:"255" doc:"Only incidents of this VM: its id, or a name that only one has"`
 	Account string        `json:"account,omitempty" minLength:"1" maxLength:"255" doc:"Only incidents of VMs of this account: its id, or a name that only one has"`
 	Mode    string        `json:"mode,omitempty" enum:"tell,propose,act" default:"tell" doc:"tell: never block; propose: block once somebody accepts; act: block automatically"`
@@ -56,9 +56,6 @@ const (
 func (p *Policy) check(steps []feature.Step) *wire.Problem {
 	p.Generation, p.Warning, p.HiddenBy = kinds.Present(), "", nil
 	for i, kind := range p.On {
-		if kind == incident.Spread {
-			return api.RefuseField(fmt.Sprintf("body.on[%d]", i), kind, "is about a whole network, and is left to people")
-		}
 		if incident.KindOf(kind).Name == kind {
 			var all []string
 			for _, k := range incident.AllKinds() {
@@ -80,7 +77,7 @@ func (p *Policy) check(steps []feature.Step) *wire.Problem {
 	case p.Mode == modeTell && len(p.Steps) > 0:
 		return api.RefuseField("body.mode", p.Mode, "a policy with steps has the mode propose or act")
 	}
-	if refused := p.checkMinDuration(); refused != nil {
+	if refused := cmp.Or(p.checkMinDuration(), p.checkNetwork()); refused != nil {
 		return refused
 	}
 	last := time.Duration(0)
@@ -194,7 +191,7 @@ func find(all []NamedPolicy, name string) *NamedPolicy {
 
 // answerable reports whether a policy may begin a response to an incident.
 func answerable(view *fsm.View, found *incident.Incident) bool {
-	if found.VM == "" && found.Owner == "" { // a step would hit all customers in a network
+	if found.VM == "" && found.Owner == "" && found.VMs == 0 { // an attack on a network whose VMs are not known
 		return false
 	}
 	if !found.Founded() { // a report alone never blocks

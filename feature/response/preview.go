@@ -54,10 +54,11 @@ func preview(view *fsm.View, all []NamedPolicy, p *NamedPolicy, since, now time.
 		if vm, known := view.VM(found.VM); known {
 			w.Name = vm.Name
 		} else if found.VM == "" {
-			w.Account = found.Owner
+			w.Account, w.Name = found.Owner, found.Network
 		}
 		began := situation{id: o.ID, incident: &incident.Incident{VM: found.VM, Owner: found.Owner, Kind: found.Kind}, policy: p,
 			responses: past, now: found.Began}
+		began.incident.Network, began.incident.VMs = found.Network, found.VMs
 		began.incident.Sustained, began.expected = sustained(&found, now), isExpected(view, o, &found)
 		began.seen, began.looked = incident.Packets(o)
 		if d := began.begin(); d.response != nil {
@@ -67,7 +68,7 @@ func preview(view *fsm.View, all []NamedPolicy, p *NamedPolicy, since, now time.
 			}
 			w.takeSteps(view, &began, d.response, now)
 			if d.response.State == stateActing && len(w.Blocks) > 0 {
-				d.response.Taken = len(w.Blocks) // counts for max_vms
+				d.response.Taken, d.response.Gated = len(w.Blocks), found.VMs // counts for max_vms
 				past[o.ID] = *d.response
 			}
 		}
@@ -88,6 +89,9 @@ func sustained(found *incident.Incident, now time.Time) int {
 }
 
 func (w *Would) whom() string {
+	if w.Kind == incident.Spread {
+		return w.Name
+	}
 	return (&incident.Incident{VM: w.VM, Name: w.Name, Owner: w.Account}).Whom()
 }
 
@@ -104,8 +108,9 @@ func (w *Would) takeSteps(view *fsm.View, s *situation, a *Response, now time.Ti
 			break
 		}
 		switch {
-		case step.leftOut(w.Kind):
+		case step.leftOut(w.Kind), a.Network != "" && i > 0:
 			continue
+		case a.Network != "": // VMs that can't have a gate are left out one by one
 		case step.isBlock():
 			op, invalid := step.block(a.target(), w.Kind)
 			if invalid != nil {

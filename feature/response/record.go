@@ -1,7 +1,6 @@
 package response
 
 import (
-	"slices"
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
@@ -49,6 +48,13 @@ type Response struct {
 	TakenSteps []string          `json:"taken_steps,omitempty" nullable:"false" doc:"The steps that were taken, as the policy had them then"`
 	Restarts   int               `json:"restarts,omitempty" doc:"How many earlier responses to the incident it has replaced"`
 	Replaced   map[string]uint64 `json:"replaced,omitempty" doc:"Blocks of those responses, with their revisions. They are lifted once this one has taken its steps"`
+
+	// The gates of a network can be too many for Blocks. See network.go.
+	Network   string `json:"network,omitempty" doc:"Prefix, if the incident is an attack on a network. Each attacked VM gets a gate, which blocks does not list"`
+	Gated     int    `json:"gated,omitempty" doc:"How many VMs of the network it has given a gate"`
+	Waiting   int    `json:"waiting,omitempty" doc:"How many more get one when somebody starts the response again"`
+	GateLimit int    `json:"gate_limit,omitempty" doc:"For how many VMs people have approved gates; in a suggestion, for how many after the caller's start"`
+	Handled   []byte `json:"handled,omitempty" doc:"Which of the incident's victims it has given a gate: one bit for each, the lowest first"`
 }
 
 // policyIn returns the response's policy, or nil if that was removed. own are the fleet's policies.
@@ -65,8 +71,10 @@ func (a *Response) lasts() bool { return len(a.SynProxy)+len(a.InForce) > 0 }
 // end clears the effects that do not end by themselves.
 func (a *Response) end() { a.SynProxy, a.InForce = nil, nil }
 
-// target returns the VM or account that the response blocks.
-func (a *Response) target() wire.Target { return wire.Target{VM: a.VM, Account: a.Account} }
+// target returns the VM or account that the response blocks, or the network whose VMs it protects.
+func (a *Response) target() wire.Target {
+	return wire.Target{VM: a.VM, Account: a.Account, Prefix: a.Network}
+}
 
 // open reports whether the response waits for a decision, or still follows its incident.
 func (a *Response) open() bool { return a.State == stateProposed || a.State == stateActing }
@@ -80,14 +88,25 @@ func responses(view *fsm.View) map[string]Response {
 	return out
 }
 
-// actedOn returns the VMs and accounts on which a policy has acted by itself since a time. A response counts from the time at which it
-// begins to act, although its first step may still wait for the packets of the attack.
-func actedOn(all map[string]Response, policy string, since time.Time) (on []wire.Target) {
+// actedOn returns the targets on which a policy has acted by itself since a time, and for how many VMs each counts. A response counts from
+// the time at which it begins to act, although its first step may still wait for the packets of the attack.
+func actedOn(all map[string]Response, policy string, since time.Time) map[wire.Target]int {
+	on := map[wire.Target]int{}
 	for _, a := range all {
 		acts := a.Taken > 0 || a.State == stateActing
-		if acts && a.Policy == policy && a.By == "" && !a.Since.Before(since) && !slices.Contains(on, a.target()) {
-			on = append(on, a.target())
+		if acts && a.Policy == policy && a.By == "" && !a.Since.Before(since) {
+			on[a.target()] = max(on[a.target()], a.Gated, 1)
 		}
 	}
 	return on
+}
+
+// actedOnBesides returns how many VMs count towards the policy's max_vms, without those of a response's target.
+func (s *situation) actedOnBesides(a *Response) (vms int) {
+	for target, n := range actedOn(s.responses, s.policy.Name, s.now.Add(-countedFor)) {
+		if target != a.target() {
+			vms += n
+		}
+	}
+	return vms
 }

@@ -23,7 +23,7 @@ func startRoutes() []api.Route {
 			Method: http.MethodGet, Path: "/v1/answers/{id}/suggestion", ID: "get-suggested-answer", Scope: api.ScopeInfrastructure,
 			Summary: "Show the response that would be started for an incident, or the one that acts already",
 			Codes:   []wire.Code{wire.CodeNotFound, wire.CodeConflict, wire.CodeUpgrade},
-		}, func(_ context.Context, f api.Fleet, in *suggestionInput) (*feature.Output[ListedAnswer], error) {
+		}, func(ctx context.Context, f api.Fleet, in *suggestionInput) (*feature.Output[ListedAnswer], error) {
 			view := f.View()
 			a, err := suggest(view, in.ID)
 			if err != nil {
@@ -31,6 +31,9 @@ func startRoutes() []api.Route {
 			}
 			out := listed(view, in.ID, a, new(tenancy.Reader))
 			out.Plan = a.plan(view)
+			if a.State != stateActing || a.Waiting > 0 {
+				out.GateLimit = a.gateLimitFor(ctx, f)
+			}
 			return &feature.Output[ListedAnswer]{Body: out}, nil
 		}),
 		api.Handle(api.Operation{
@@ -82,9 +85,10 @@ func startResponse(ctx context.Context, f api.Fleet, in *startInput) (*feature.O
 	if in.Plan != "" && in.Plan != a.plan(view) {
 		return nil, api.Refuse(wire.CodeConflict, "the policies have changed since these steps were suggested, so nothing was started")
 	}
-	if a.State != stateActing || a.OnTrial {
+	if a.State != stateActing || a.OnTrial || a.Waiting > 0 && !f.Answered(ctx, in.Key) {
 		a.endTrial()
 		a.State, a.By = stateActing, f.Caller(ctx) // the leader sets Until
+		a.allowGates(ctx, f)
 		old, _ := kindResponse.Object(view, in.ID)
 		if _, err := f.Propose(ctx, in.WriteInput, kindResponse.Put(in.ID, a, old), api.Fields{}); err != nil {
 			return nil, err
@@ -104,6 +108,9 @@ func suggest(view *fsm.View, id string) (Response, error) {
 	if found.Ended != nil {
 		return Response{}, api.Refuse(wire.CodeConflict, "the incident is over")
 	}
+	if refused := checkVictims(view, &found); refused != nil {
+		return Response{}, refused
+	}
 	stored, answered := kindResponse.Get(view, id)
 	if stored.State == stateActing {
 		return stored, nil
@@ -116,7 +123,7 @@ func suggest(view *fsm.View, id string) (Response, error) {
 			a.inherit(&stored, view.Block)
 		}
 		if a.VM == "" {
-			a.Account = found.Owner
+			a.Account, a.Network = found.Owner, found.Network
 		}
 		if p = choose(all, view, &found); !p.hasSteps() {
 			p, a.Recommended = choose(recommendedPolicies(), view, &found), true
@@ -126,7 +133,7 @@ func suggest(view *fsm.View, id string) (Response, error) {
 		return Response{}, api.Refuse(wire.CodeNotFound, "no policy has steps for this incident; add one, or block the VM yourself")
 	}
 	a.Policy, a.Since = p.Name, time.Now().UTC()
-	if op, invalid := p.Steps[0].block(a.target(), a.Kind); invalid == nil {
+	if op, invalid := p.Steps[0].block(a.target(), a.Kind); invalid == nil && a.Network == "" {
 		if refused := refusal(view, op); refused != nil && refused.Code == fsm.CodeGuardConflict {
 			return Response{}, api.Refuse(wire.CodeConflict, "%s", refused.Detail)
 		}

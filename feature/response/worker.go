@@ -76,7 +76,7 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 		s := situation{id: id, incident: &found, policy: choose(all, view, &found), responses: known, now: now}
 		s.chosen, s.answerable = s.policy, answerable(view, &found)
 		s.block = w.node.View().Block // known has the writes of this round, so the blocks must have them too
-		s.policies, s.ownerOf = all, ownerOf
+		s.policies, s.ownerOf, s.view = all, ownerOf, w.node.View
 		if a := known[id]; a.open() || a.Until.After(now) {
 			s.expected = isExpected(view, o, &found)
 		}
@@ -105,7 +105,7 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 			s.seen, s.looked = incident.Packets(o)
 		}
 		for { // until nothing is due
-			if s.response != nil {
+			if s.response != nil && s.response.Network == "" {
 				s.grace, s.exemption = gracePeriod(w.node.View(), s.response)
 			}
 			d := decide(&s)
@@ -128,7 +128,7 @@ func (w *worker) round(ctx context.Context, now time.Time) (next time.Time, err 
 				s.policy = a.policyIn(all) // another one may have taken over
 			}
 		}
-		if s.response != nil && s.response.State == stateProposed && s.response.Why != "" {
+		if a := s.response; a != nil && (a.State == stateProposed && a.Why != "" || a.State == stateActing && a.By == "" && a.Waiting > 0) {
 			waiting++
 		}
 	}
@@ -238,8 +238,7 @@ func (w *worker) block(ctx context.Context, id string, step int, request *StepRe
 
 // addBlock completes the op of a step and proposes it. Unless the block is refused or the outcome is unknown, the response gets its id.
 func (w *worker) addBlock(ctx context.Context, id string, step int, op fsm.AddBlock, a *Response) (refused *fsm.Error, err error) {
-	op.Reason, op.Incident = reasonFor(a.Kind), a.Kind
-	op.EndsAt, op.Note = a.Until, causes.PolicyNote(id, incident.KindOf(a.Kind).Name, a.Policy)
+	a.complete(&op, id)
 	if refused := leftToPeople(w.node.View(), op); refused != nil {
 		return refused, nil
 	}
@@ -259,6 +258,12 @@ func (w *worker) addBlock(ctx context.Context, id string, step int, op fsm.AddBl
 		a.Blocks = append(a.Blocks, res.Block.ID)
 	}
 	return res.Err, nil
+}
+
+// complete gives a block of the response to an incident its reason, end and note.
+func (a *Response) complete(op *fsm.AddBlock, id string) {
+	op.Reason, op.Incident = reasonFor(a.Kind), a.Kind
+	op.EndsAt, op.Note = a.Until, causes.PolicyNote(id, incident.KindOf(a.Kind).Name, a.Policy)
 }
 
 // reasonFor returns the reason of the blocks for a kind of incident.

@@ -1,15 +1,13 @@
 package sense
 
 import (
-	"net/netip"
-	"slices"
+	"maps"
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/feature/internal/usage"
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 	"github.com/palisade/palisade/internal/state/incident"
-	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
 // attackReporter publishes the traffic of attacks step by step, so that it is not billed. The zero value publishes nothing.
@@ -58,21 +56,6 @@ func (d *detector) victims(since time.Time) map[string]bool {
 			victims[vm] = victims[vm] || o.last.After(since)
 		}
 	}
-	if len(d.small) == 0 {
-		return victims
-	}
-	view := d.node.View()
-	for o := range incident.Detected(view) {
-		i, ok := shared.Incidents.Decode(o)
-		if !ok || i.Kind != incident.Spread || i.Ended != nil {
-			continue
-		}
-		network, _ := netip.ParsePrefix(i.Network) // an invalid prefix overlaps nothing
-		for _, flood := range d.small {
-			if vm, known := view.VM(flood.vm); known && slices.ContainsFunc(vm.OwnAddresses(), network.Overlaps) {
-				victims[flood.vm] = true
-			}
-		}
-	}
+	maps.Copy(victims, d.bombed)
 	return victims
 }

@@ -47,6 +47,10 @@ type detector struct {
 	// small has the floods of the last second that are below their thresholds.
 	small []smallFlood
 	peaks recentPeaks
+	// bombed has the VMs whose small floods are part of an attack on their network.
+	bombed map[string]bool
+	// samples are by the id of an attack on a network.
+	samples map[string]*sample
 	// latest has the traffic of the last step, by VM.
 	latest map[string]detect.Moment
 
@@ -76,7 +80,7 @@ type open struct {
 func newDetector(n feature.Node, looks chan<- look) *detector {
 	return &detector{node: n, rules: detect.Rules(), wake: make(chan struct{}, 1), moved: make(chan struct{}, 1), looks: looks,
 		habits: map[string]*detect.Habit{}, left: map[string]*detect.Habit{}, open: map[[2]string]*open{}, discarded: map[string]discarded{},
-		budget: budget{left: maxWrites}, peaks: recentPeaks{}, measurements: map[[2]string]*measurement{}}
+		budget: budget{left: maxWrites}, peaks: recentPeaks{}, measurements: map[[2]string]*measurement{}, samples: map[string]*sample{}}
 }
 
 // look judges the traffic of VMs on this node. stepped says that a step has ended since the last call. Then traffic has all VMs. Otherwise
@@ -125,7 +129,8 @@ func (d *detector) look(now time.Time, stepped bool, traffic map[string]detect.M
 	}
 	d.latest = traffic
 	d.trackGated(now, view, traffic, adopt)
-	d.noteSmall(traffic)
+	d.noteSmall(view, traffic)
+	d.bombed = bombedBy(view, d.small)
 	d.learnLoads(traffic)
 	for vm := range d.habits {
 		if _, counted := traffic[vm]; counted {
@@ -272,6 +277,9 @@ func (d *detector) shown(of look, seen *Seen) {
 		if o.id == of.id && o.record.Kind == of.kind {
 			o.record.Seen = seen
 		}
+	}
+	if s := d.samples[of.id]; s != nil {
+		s.seen = seen
 	}
 	d.wakeIfDue()
 }

@@ -46,6 +46,7 @@ type look struct {
 	threshold float64 // the least value that counts as an incident
 
 	expected []netip.Prefix // traffic with these has not counted towards the incident
+	others   []detect.Spot  // of further VMs, in an attack on a network
 }
 
 // evidence looks at the packets of incidents and keeps them on this node.
@@ -87,8 +88,7 @@ func (e *evidence) expire(context.Context) (time.Duration, error) {
 
 func (e *evidence) look(ctx context.Context, l look) *Seen {
 	out := &Seen{At: time.Now().UTC(), Node: e.node.ID}
-	got, err := capture.Run(ctx, capture.Options{Interface: l.at.On, Addresses: l.at.Addresses, FromGuest: l.out,
-		Rate: l.rate, Keep: l.filter(e.node.View())})
+	got, err := l.capture(ctx, l.filter(e.node.View()))
 	switch {
 	case err != nil:
 		e.node.Log.Warn("the packets of an incident were not looked at", "incident", l.id, "err", err)

@@ -60,6 +60,8 @@ type Detailed struct {
 	Details
 	ActiveBlocks []string `json:"active_blocks,omitempty" doc:"Ids of the blocks against this incident that are still in force, also after its end"`
 	PeakMayBeLow bool     `json:"peak_may_be_low,omitempty" doc:"The VM was blocked, or its rate is still rising, so the peak is no basis for a threshold"`
+
+	Victims []Victim `json:"victims,omitempty" nullable:"false" doc:"Of the kind spread_in: the VMs that it has hit, up to 5,000"`
 }
 
 func getOne(ctx context.Context, f api.Fleet, in *incidentInput) (*feature.Output[Detailed], error) {
@@ -77,6 +79,7 @@ func getOne(ctx context.Context, f api.Fleet, in *incidentInput) (*feature.Outpu
 	}
 	out := Detailed{Listed: listed(f.View(), in.ID, found.Incident, new(tenancy.Reader)), Details: found.Details}
 	out.ActiveBlocks = shared.ActiveBlocksOf(f.View(), in.ID)
+	out.Victims = victimsOf(f.View(), in.ID, &found.Incident)
 	out.setBlocked(ctx, f, found.summary)
 	setGateEffects(ctx, f, &out.Listed)
 	out.PeakMayBeLow = incident.KindOf(found.Kind).FromVM && found.peakIsUnreliable(0)

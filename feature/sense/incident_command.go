@@ -46,6 +46,9 @@ func (c *incidentLsCmd) Run(ctx context.Context, t console.Terminal) error {
 			if i.Case != nil {
 				peak = i.CheckText()
 			}
+			if i.VMs > 0 {
+				peak = fmt.Sprintf("%s on %d VMs, together %s %% of a threshold", incident.KindOf(i.Flood).Name, i.VMs, incident.Figure(i.Peak))
+			}
 			kind := language.IncidentNameOn(t, i.Kind, i.Kind)
 			rows = append(rows, []string{text.Time(i.Began), lasted, i.Whom(), i.Node, kind, peak, i.blockedText(), i.ID})
 		}

@@ -101,6 +101,7 @@ func (d *Detailed) text(kindName string) string {
 	}
 	if d.Network != "" {
 		line("network", "%s", d.Network)
+		d.describeVictims(line)
 	}
 	if d.Owner != "" {
 		line("owner", "%s", d.Owner)
@@ -147,7 +148,7 @@ func (d *Detailed) text(kindName string) string {
 		}
 		line(label, "%s, %s by %s, since %s: %s", b.Block, b.Kind, b.By, text.Time(b.Since), b.Reason)
 	}
-	if len(d.Blocks) == 0 {
+	if len(d.Blocks) == 0 && d.Network == "" {
 		line("blocked", "%s", yesNo(d.Blocked && incident.IsQuota(d.Kind)))
 	}
 	if d.OnTrial {
@@ -160,7 +161,7 @@ func (d *Detailed) text(kindName string) string {
 	case d.Restriction != nil:
 		line("not stopped", "it is only %s", d.Restriction.Text())
 	}
-	if !incident.IsQuota(d.Kind) && d.Network == "" && d.Case == nil {
+	if !incident.IsQuota(d.Kind) && (d.Network == "" || d.Seen != nil || d.Ended == nil) && d.Case == nil {
 		d.Seen.describe(line)
 	}
 	for i, l := range d.Log {

@@ -22,12 +22,15 @@ func (d *detector) learnLoads(traffic map[string]detect.Moment) {
 			inIncident[o.record.VM] = true
 		}
 	}
-	due := d.steps%publishLoadsEvery == 0 || len(d.discarded) > 0
+	due := d.steps%publishLoadsEvery == 0 || len(d.discarded)+len(d.bombed) > 0
 	var vms []string
 	for vm, m := range traffic {
-		if inIncident[vm] || d.habits[vm].Frozen {
+		switch {
+		case inIncident[vm], d.habits[vm].Frozen:
 			d.habits[vm].Load.Skip()
-		} else {
+		case d.bombed[vm]: // or its gate would be as wide as the flood
+			d.habits[vm].Load.Rewind()
+		default:
 			d.habits[vm].Load.Learn(&m, d.discarded[vm].gated.packets >= fewPackets)
 		}
 		if due {
@@ -51,7 +54,7 @@ func (d *detector) usualLoad(vm string) detect.Load {
 func (d *detector) loadsOf(vms []string) map[string]usage.Load {
 	loads := map[string]usage.Load{}
 	for _, vm := range vms {
-		if l := d.usualLoad(vm); l.Packets >= fewPackets {
+		if l := d.usualLoad(vm); l.Packets >= fewPackets || d.bombed[vm] { // a higher one may have been published
 			loads[vm] = usage.Load{Connections: uint64(l.Connections), Datagrams: uint64(l.Datagrams), Packets: uint64(l.Packets)}
 		}
 	}

@@ -221,6 +221,7 @@ func untidy(view *fsm.View, now time.Time) (ops []fsm.Op) {
 		ops = append(ops, kindRecord.Put(o.ID, record, o))
 	}
 	ops = append(ops, deleteOldNotes(view)...)
+	ops = append(ops, deleteOldVictims(view)...)
 	return ops[:min(len(ops), fsm.MaxBatchOps)]
 }
 

@@ -103,6 +103,7 @@ func newFeature(open func(n *feature.Node, counters string) counterReader) featu
 		add(askArrived.By(m.Take))
 		add(askSums.By(total.Answer))
 		add(askShares.By(d.Shares))
+		add(askSample.By(d.Sample))
 		return feature.Parts{
 			Loops: []feature.Loop{{Name: "traffic", Run: func(ctx context.Context) error {
 				return s.Run(ctx, &n, open(&n, cfg.Counters))

@@ -2,6 +2,8 @@ package sense
 
 import (
 	"context"
+	"maps"
+	"math"
 	"net/netip"
 	"slices"
 
@@ -15,24 +17,34 @@ import (
 type smallFlood struct {
 	vm, kind string
 	percent  float64 // of the VM's threshold
+	dropped  float64 // the part of percent that a gate has dropped
 }
 
 // noteSmall remembers the small floods of a step. The kind flood_in is left out, because it counts ordinary packets. The caller holds mu.
-func (d *detector) noteSmall(traffic map[string]detect.Moment) {
+func (d *detector) noteSmall(view *fsm.View, traffic map[string]detect.Moment) {
 	d.small = d.small[:0]
 	var m detect.Moment // one variable for all VMs, because it is allocated on the heap
 	for vm := range traffic {
 		if m = traffic[vm]; !m.Whole || m.Second.In.Packets == 0 {
 			continue
 		}
-		rules := d.rulesOf(vm)
+		rules, drops, rate := d.rulesOf(vm), d.discarded[vm], uint64(0)
+		if drops.gated.packets > 0 {
+			if known, ok := view.VM(vm); ok {
+				rate = gateRate(view, known)
+			}
+		}
 		for i, threshold := range d.thresholdsOf(vm) {
 			r := &rules[i]
 			if r.FromVM || !r.Whole || threshold == 0 {
 				continue
 			}
-			if percent := 100 * r.Value(&m) / threshold; percent >= leastPercent && !d.underAttack(vm) {
-				d.small = append(d.small, smallFlood{vm, r.ID, min(percent, 100)})
+			passed, dropped := r.Value(&m), 0.0
+			if rate > 0 {
+				dropped = drops.gatedSmall(r, &m, rate)
+			}
+			if percent := min(100, 100*(passed+dropped)/threshold); percent >= leastPercent && !r.Expects(passed+dropped) && !d.underAttack(vm) {
+				d.small = append(d.small, smallFlood{vm, r.ID, percent, percent * dropped / (passed + dropped)})
 			}
 		}
 	}
@@ -48,14 +60,20 @@ type share struct {
 	VMs     int
 	Percent float64
 	Ceiling float64 // the lowest threshold of incident.Spread among these VMs
+
+	// Nodes of release 0.11 do not report these.
+	Dropped float64            `json:",omitempty"` // the part of Percent that gates have dropped
+	ByVM    map[string]float64 `json:",omitempty"` // the percentage of each VM
 }
 
 // addShare adds a share to the one with the same network and kind.
 func addShare(all []share, s share) []share {
 	i := slices.IndexFunc(all, func(other share) bool { return other.Network == s.Network && other.Kind == s.Kind })
 	if i < 0 {
-		return append(all, s)
+		i, all = len(all), append(all, share{Network: s.Network, Kind: s.Kind, Ceiling: s.Ceiling, ByVM: map[string]float64{}})
 	}
+	maps.Copy(all[i].ByVM, s.ByVM)
+	all[i].Dropped += s.Dropped
 	all[i].VMs, all[i].Percent, all[i].Ceiling = all[i].VMs+s.VMs, all[i].Percent+s.Percent, min(all[i].Ceiling, s.Ceiling)
 	return all
 }
@@ -81,7 +99,10 @@ func (d *detector) Shares(context.Context, struct{}) *[]share {
 		}
 		thresholds, _ := sets.of(vm)
 		if network := networkOf(view, vm); network.IsValid() && thresholds[incident.Spread] > 0 {
-			all = addShare(all, share{network, f.kind, 1, f.percent, thresholds[incident.Spread]})
+			all = addShare(all, share{
+				Network: network, Kind: f.kind, VMs: 1, Percent: f.percent, Ceiling: thresholds[incident.Spread],
+				Dropped: f.dropped, ByVM: map[string]float64{f.vm: math.Round(f.percent)},
+			})
 		}
 	}
 	return &all

@@ -1,9 +1,12 @@
 package sense
 
 import (
+	"cmp"
 	"context"
+	"maps"
 	"math"
 	"net/netip"
+	"slices"
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
@@ -11,6 +14,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/internal/node/nodereport"
 	"github.com/palisade/palisade/internal/state/incident"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/util/loop"
 )
 
@@ -25,12 +29,14 @@ const (
 	gatherTime = 500 * time.Millisecond
 	// renewEvery is how often the incident is written while the attack lasts. The leader ends it when nobody has done so for a quiet time.
 	renewEvery = quiet / 3
+	// leastPause is the shortest time between two writes of an incident, while VMs keep joining the attack.
+	leastPause = spreadEvery / 2
 )
 
 // spread finds attacks on whole networks in the shares that the nodes report. It runs on the leader.
 type spread struct {
 	node     feature.Node
-	attacked map[netip.Prefix]share // in the round before: it takes two rounds to begin an incident
+	attacked map[netip.Prefix]*attack // in the round before: it takes two rounds to begin an incident
 	// witnesses are the nodes whose reports showed a new attack in the last round. The next round asks them, because the reports are from
 	// different seconds, and one report must not count for two rounds.
 	witnesses []string
@@ -61,52 +67,95 @@ func (s *spread) Run(ctx context.Context) error {
 	return reconcile.Loop{Node: &s.node, Wake: risen, Retry: spreadEvery, Reconcile: round}.Run(ctx)
 }
 
-func (s *spread) round(ctx context.Context, now time.Time) error {
-	sums, nodes := map[netip.Prefix][]share{}, map[netip.Prefix][]string{}
-	for node, shares := range nodereport.Answers(s.node.Reports.Latest(ctx, sharesSection(), s.witnesses...), askShares) {
+// attack is what the nodes report about one network.
+type attack struct {
+	share                      // of the strongest kind of flood
+	victims map[string]float64 // of all kinds that reach the threshold, with their percentages
+	nodes   []string           // that have reported the strongest kind
+}
+
+// attacksIn returns the attacks on networks in the shares of nodes.
+func attacksIn(reports map[string]*[]share) map[netip.Prefix]*attack {
+	type flood struct {
+		network netip.Prefix
+		kind    string
+	}
+	sums, nodes := map[netip.Prefix][]share{}, map[flood][]string{}
+	for node, shares := range reports {
 		for _, one := range *shares {
-			sums[one.Network], nodes[one.Network] = addShare(sums[one.Network], one), append(nodes[one.Network], node)
+			of := flood{one.Network, one.Kind}
+			sums[one.Network], nodes[of] = addShare(sums[one.Network], one), append(nodes[of], node)
 		}
 	}
-	before := s.attacked
-	s.attacked, s.witnesses = map[netip.Prefix]share{}, nil
+	attacks := map[netip.Prefix]*attack{}
 	for network, kinds := range sums {
 		for _, sum := range kinds {
-			if sum.VMs >= leastVMs && sum.Percent >= max(sum.Ceiling, s.attacked[network].Percent) {
-				s.attacked[network] = sum
+			if sum.VMs < leastVMs || sum.Percent < sum.Ceiling {
+				continue
+			}
+			if attacks[network] == nil {
+				attacks[network] = &attack{victims: map[string]float64{}}
+			}
+			a := attacks[network]
+			for vm, percent := range sum.ByVM {
+				a.victims[vm] = max(a.victims[vm], percent)
+			}
+			if sum.Percent >= a.Percent {
+				a.share, a.nodes = sum, nodes[flood{network, sum.Kind}]
 			}
 		}
 	}
-	var ops []fsm.Op
-	for network, sum := range s.attacked {
-		if _, again := before[network]; again {
-			ops = append(ops, spreadOps(s.node.View(), &sum, now)...)
-		} else {
-			s.witnesses = append(s.witnesses, nodes[network]...)
-		}
-	}
-	return reconcile.WriteEach(ctx, &s.node, ops[:min(len(ops), maxWrites)])
+	return attacks
 }
 
-// spreadOps begins or continues the incident of a network.
-func spreadOps(view *fsm.View, sum *share, now time.Time) []fsm.Op {
-	network := sum.Network.String()
+func (s *spread) round(ctx context.Context, now time.Time) error {
+	before := s.attacked
+	s.attacked = attacksIn(nodereport.Answers(s.node.Reports.Latest(ctx, sharesSection(), s.witnesses...), askShares))
+	s.witnesses = nil
+	var ops []fsm.Op
+	for network, a := range s.attacked {
+		if before[network] == nil {
+			s.witnesses = append(s.witnesses, a.nodes...)
+		} else if len(ops) < maxWrites {
+			ops = append(ops, s.record(ctx, a, now)...)
+		}
+	}
+	return reconcile.WriteEach(ctx, &s.node, ops)
+}
+
+// record returns the ops that begin or continue the incident of a network.
+func (s *spread) record(ctx context.Context, a *attack, now time.Time) (ops []fsm.Op) {
+	view, network := s.node.View(), a.Network.String()
 	var old *fsm.Object
 	id := incident.ID(now.Truncate(time.Minute), network, incident.Spread)
-	record := Record{Incident: incident.Incident{Network: network, Kind: incident.Spread, Began: now.UTC(), Ceiling: sum.Ceiling}}
-	for o, stored := range kindRecord.All(view) {
-		if stored.Network != network || stored.Ended != nil {
-			continue
+	record := Record{Incident: incident.Incident{Network: network, Kind: incident.Spread, Began: now.UTC(), Ceiling: a.Ceiling}}
+	for o, stored := range kindRecord.Each(incident.Detected(view)) {
+		if stored.Network == network && stored.Ended == nil {
+			id, old, record = o.ID, o, stored
 		}
-		if now.Sub(o.ChangedAt) < renewEvery {
-			return nil
-		}
-		id, old, record = o.ID, o, stored
+	}
+	if old != nil && now.Sub(old.ChangedAt) < leastPause {
+		return nil
+	}
+	if view.Writes() >= shared.VictimsFormat {
+		strongest := slices.SortedFunc(maps.Keys(a.victims), func(x, y string) int {
+			return cmp.Or(cmp.Compare(a.victims[y], a.victims[x]), cmp.Compare(x, y))
+		})
+		ops, record.VMs = shared.AddVictims(view, id, strongest)
+		record.Flood = a.Kind
+	}
+	sampled := false
+	if record.Seen == nil {
+		record.Seen = s.sampleOn(ctx, slices.Min(a.nodes), sampleRequest{id, a.Network, a.Kind})
+		sampled = record.Seen != nil
+	}
+	if old != nil && len(ops) == 0 && !sampled && now.Sub(old.ChangedAt) < renewEvery {
+		return nil
 	}
 	if record.Course == nil {
 		record.Course = &Course{Every: int((renewEvery + spreadEvery).Seconds())}
 	}
-	record.Peak = max(record.Peak, math.Round(sum.Percent))
-	record.Course.add(now.Sub(record.Began), sum.Percent, sum.Percent)
-	return []fsm.Op{kindRecord.Put(id, record, old)}
+	record.Peak, record.Sustained = max(record.Peak, math.Round(a.Percent)), int(now.Sub(record.Began).Seconds())
+	record.Course.add(now.Sub(record.Began), a.Percent, a.Percent-a.Dropped)
+	return append(ops, kindRecord.Put(id, record, old))
 }

@@ -16,6 +16,10 @@ import (
 
 // setBlocked says what blocks do to the VM or account of an incident now. seen returns its packets, and is called only if they matter.
 func (l *Listed) setBlocked(ctx context.Context, f api.Fleet, seen func() *incident.Summary) {
+	if l.Network != "" {
+		l.Gated = networkGated(f.View(), l.ID, &l.Incident)
+		return
+	}
 	target := fsm.Target{VM: l.VM}
 	if l.VM == "" {
 		target.Account = l.Owner
@@ -150,7 +154,7 @@ func (l *Listed) blockedText() string {
 	switch {
 	case l.OnTrial && !l.Blocked:
 		return "no, on trial"
-	case l.Blocked || l.Restriction == nil:
+	case l.Blocked || l.Restriction == nil && !l.Gated:
 		return yesNo(l.Blocked)
 	case l.Gated && l.Ended == nil:
 		return l.GateEffect.word()

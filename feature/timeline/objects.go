@@ -86,6 +86,9 @@ func (m *Moment) ofAnswer(id string, c *change) {
 	if after.VM == "" {
 		m.Name, m.account = after.Account, after.Account
 	}
+	if after.Network != "" {
+		m.Name, m.Target = after.Network, &wire.Target{Prefix: after.Network}
+	}
 }
 
 // ofLink describes a takeover, and that a VM gets a second address. Both are written into a link that exists already.

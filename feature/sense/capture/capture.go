@@ -94,6 +94,17 @@ func Run(ctx context.Context, o Options) (*Capture, error) {
 	return out, nil
 }
 
+// Merge joins captures that were made with the same rate into one, in the order of time.
+func Merge(all []*Capture) *Capture {
+	out := &Capture{}
+	for _, c := range all {
+		out.Packets, out.OneOf, out.Looked = append(out.Packets, c.Packets...), c.OneOf, out.Looked+c.Looked
+	}
+	slices.SortStableFunc(out.Packets, func(a, b Packet) int { return a.info.Timestamp.Compare(b.info.Timestamp) })
+	out.Packets = out.Packets[:min(len(out.Packets), MaxPackets)]
+	return out
+}
+
 // isMacvtap reports whether the packets that the host sends on a VM's interface come from the VM. On other interfaces they go to the VM.
 func isMacvtap(l netlink.Link) bool { return l.Type() == "macvtap" || l.Type() == "ipvtap" }
 

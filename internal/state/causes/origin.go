@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
@@ -61,6 +62,9 @@ func (o *Origin) addIncident(view *fsm.View, b *fsm.Block) {
 	}
 	// A response lists a block only a moment after the block is made. Until then, the note links them.
 	noted, _ := ReadPolicyNote(b.Note)
+	if stored, found := shared.Responses.Object(view, noted); found && b.Incident == incident.Spread { // it belongs to no one VM
+		responses = slices.Values([]*fsm.Object{stored})
+	}
 	for stored, a := range shared.Responses.Each(responses) {
 		if stored.ID != noted && !slices.Contains(a.Blocks, b.ID) {
 			continue

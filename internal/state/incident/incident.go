@@ -34,6 +34,9 @@ type Incident struct {
 	Ceiling float64    `json:"ceiling" doc:"The value at which traffic becomes an incident: the threshold, or less for a VM that never has such traffic"`
 	Case    *Case      `json:"case,omitempty" doc:"Only of the kinds that begin with report_"`
 
+	Flood string `json:"flood,omitempty" doc:"Of the kind spread_in: the kind of flood that its VMs get, such as udp_flood"`
+	VMs   int    `json:"vms,omitempty" doc:"Of the kind spread_in: how many VMs it has hit so far"`
+
 	EndReason EndReason `json:"end_reason,omitempty" enum:"quiet,expected,threshold,port_closed,vm_stopped,vm_gone,period_over,quota_reset,quota_changed,quota_used,closed,unconfirmed" doc:"Why it ended; missing if that was not recorded"`
 
 	Sustained      int              `json:"sustained,omitempty" doc:"For how many seconds its traffic has kept up, at least. Unlike the time until its end, this leaves out the minute for which a burst still counts"`

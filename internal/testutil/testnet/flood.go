@@ -41,6 +41,16 @@ func (e *Endpoint) FloodAs(t *testing.T, kind string, to netip.Addr) (stop func(
 	return e.flood(t, to, packet)
 }
 
+// FloodEach shares the packets of one UDP flood among several IPv4 addresses, as carpet bombing does.
+func (e *Endpoint) FloodEach(t *testing.T, to []netip.Addr) (stop func()) {
+	t.Helper()
+	sent := 0
+	return e.flood(t, to[0], func() []byte {
+		sent++
+		return forgedUDP(to[sent%len(to)], 32)
+	})
+}
+
 // forgedUDP returns a datagram between random ports, below those that the kernel gives to clients.
 func forgedUDP(to netip.Addr, size int) []byte {
 	udp := make([]byte, 8+size)

@@ -106,7 +106,7 @@ func (e *Endpoint) flood(t *testing.T, to netip.Addr, next func() []byte) (stop 
 				if to.Is6() {
 					err = unix.Sendto(fd, packet, 0, &unix.SockaddrInet6{Addr: to.As16()})
 				} else {
-					err = unix.Sendto(fd, packet, 0, &unix.SockaddrInet4{Addr: to.As4()})
+					err = unix.Sendto(fd, packet, 0, &unix.SockaddrInet4{Addr: [4]byte(packet[16:])})
 				}
 				if err == nil {
 					sent++

@@ -7,6 +7,8 @@ const (
 	smallLoad = 100
 	// loadAdaptSteps sets how fast a jump of the load becomes usual: after about four hours.
 	loadAdaptSteps = 6 * 3600
+	// rewindSteps is how many steps Rewind forgets at least. An attack on a network is detected in less time.
+	rewindSteps = 30
 )
 
 // Load is the honest traffic of a VM in a second.
@@ -50,6 +52,8 @@ type UsualLoad struct {
 	filled   int  // steps in window
 	previous Load // counts only once window is full, because an attack begins before it is detected
 	doubted  int  // how many more windows are learned only slowly
+
+	recent, earlier Load // Peak as it was at the last two multiples of rewindSteps
 }
 
 // Learn adds a step without an incident. A load that has more than doubled is learned slowly, because it may be a flood below the
@@ -57,6 +61,9 @@ type UsualLoad struct {
 func (u *UsualLoad) Learn(m *Moment, filtered bool) {
 	u.window.combine(loadOf(m), func(mean, v float64) float64 { return mean + v/loadWindow })
 	u.Steps++
+	if u.Steps%rewindSteps == 0 {
+		u.earlier, u.recent = u.recent, u.Peak
+	}
 	u.filled++
 	if filtered {
 		u.doubted = 2
@@ -75,11 +82,22 @@ func (u *UsualLoad) Learn(m *Moment, filtered bool) {
 }
 
 // Skip takes the place of Learn during an incident, and forgets the seconds before it.
-func (u *UsualLoad) Skip() { *u = UsualLoad{Peak: u.Peak, Steps: u.Steps} }
+func (u *UsualLoad) Skip() {
+	*u = UsualLoad{Peak: u.Peak, Steps: u.Steps, recent: u.recent, earlier: u.earlier}
+}
+
+// Rewind is Skip for an attack that is detected late: it also forgets by how much the load has risen in up to a minute before.
+func (u *UsualLoad) Rewind() {
+	u.Peak.combine(u.earlier, func(a, b float64) float64 { return min(a, b) })
+	u.recent = u.Peak
+	u.Skip()
+}
 
 // Merge adds what another node or an earlier process has learned.
 func (u *UsualLoad) Merge(other *UsualLoad) {
-	u.Peak.combine(other.Peak, func(a, b float64) float64 { return max(a, b) })
+	for _, l := range []*Load{&u.Peak, &u.recent, &u.earlier} {
+		l.combine(other.Peak, func(a, b float64) float64 { return max(a, b) })
+	}
 	u.Steps += other.Steps
 }
 

@@ -95,6 +95,9 @@ type Response struct {
 	Deadline  time.Time `json:"deadline,omitzero"` // of the first step, while it has not been taken
 	OnTrial   bool      `json:"on_trial,omitempty"`
 	TrialFrom time.Time `json:"trial_from,omitzero"` // from when a trial is possible; zero: never
+	// Network is set if the incident is an attack on a network. Waiting is the number of its VMs that a limit keeps from getting a gate.
+	Network string `json:"network,omitempty"`
+	Waiting int    `json:"waiting,omitempty"`
 	// InForce are the taken steps of the kinds that features add.
 	InForce []struct {
 		Kind      string `json:"kind"`

@@ -19,7 +19,7 @@ func (p *Policy) Rank(vm, account, kind string) int {
 	switch {
 	case slices.Contains(p.On, kind):
 		rank++
-	case len(p.On) > 0, MustBeNamed(kind):
+	case len(p.On) > 0, MustBeNamed(kind), kind == incident.Spread: // one incident of a network acts on many customers
 		return 0
 	}
 	switch {
