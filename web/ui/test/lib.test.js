@@ -142,6 +142,9 @@ test('the end of a block is not told while its policy renews it', async () => {
   const acting = [{ blocks: ['b1'], until: '2026-01-01T11:00:00+01:00' }];
   assert.ok(isRenewed(block, acting));
   assert.ok(!isRenewed(block, []));
+  const ofNetwork = [{ incident: 'i1', network: '192.0.2.0/24', until: block.ends_at }];
+  assert.ok(isRenewed({ ...block, note: 'incident i1: attack on a whole network, by policy p' }, ofNetwork));
+  assert.ok(!isRenewed(block, ofNetwork));
   for (const change of [{ id: 'b2' }, { ends_at: '2026-01-02T10:00:00Z' }, { ends_at: undefined }]) assert.ok(!isRenewed({ ...block, ...change }, acting));
 });
 

@@ -3,6 +3,8 @@ import type { Listed } from './types';
 
 /** All kinds: first attacks on a VM, then abuse by one, then more traffic in a day or month than a threshold allows. */
 export const attacks = ['reflection', 'syn_flood', 'fragments', 'icmp_flood', 'udp_flood', 'flood_in', 'volume_in'];
+/** These and carpet bombing, whose threshold is not that of one VM. */
+export const allAttacks = [...attacks, 'spread_in'];
 export const abuses = [
   'mail',
   'guessing',

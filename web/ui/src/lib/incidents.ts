@@ -16,7 +16,7 @@ export type Incident = Listed;
 /** An incident with all its details. */
 export type IncidentDetails = Detailed;
 
-export { abuses, attacks, quotas, reported } from './incidentKinds';
+export { abuses, allAttacks, attacks, quotas, reported } from './incidentKinds';
 
 export const kindName = (kind: string) => t().incidents.kinds[kind] ?? kind;
 

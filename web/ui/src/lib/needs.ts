@@ -1,5 +1,5 @@
 // Decides what needs a person, and in which order.
-import { attacks, isHeldBack, quotas, reported } from './incidentKinds';
+import { allAttacks, isHeldBack, quotas, reported } from './incidentKinds';
 import { groupProblems, type NodeProblem as Problem, type ProblemGroup } from './problems';
 import type { Due, FixedClaim, Listed, PolicyResponse, SeenMark } from './types';
 
@@ -37,7 +37,7 @@ const seconds = (time: string) => Math.floor(Date.parse(time) / 1000);
 function rankOf(line: Line): number {
   if (!line.urgent) return 2;
   const kind = line.kind === 'incident' ? line.incident.kind : line.kind === 'proposal' ? line.response.kind : '';
-  return attacks.includes(kind) ? 0 : 1;
+  return allAttacks.includes(kind) ? 0 : 1;
 }
 
 /** A proposal is urgent if its incident is measured, and no gate holds it back yet. */

@@ -1,6 +1,6 @@
 import { t } from './i18n.svelte';
 import { accountTitle } from './accountNames.svelte';
-import { attacks, kindName, reported } from './incidents';
+import { allAttacks, attacks, kindName, reported } from './incidents';
 import { blockWithoutPolicy, stepsFor } from './recommended.svelte';
 import { portText, rateText, visible } from './text';
 import type { Direction, NamedPolicy, StepRequest } from './types';
@@ -56,9 +56,9 @@ export const onReports = (kinds: string[]) => kinds.length > 0 && kinds.every((k
 /** The steps of a new policy for these kinds of incidents, or for all kinds if the list is empty. They never cut off an attacked VM. */
 export function firstSteps(kinds: string[]): StepForm[] {
   if (onReports(kinds) && kinds.some((k) => ['report_mail', 'report_guessing'].includes(k))) return [{ ...newStep(), kind: 'abused' }];
-  const attack = kinds.length ? kinds.find((k) => attacks.includes(k)) : attacks[0];
+  const attack = kinds.length ? kinds.find((k) => allAttacks.includes(k)) : attacks[0];
   const each = (attack ? [attack] : kinds).map((k): StepForm[] => {
-    const steps = stepsFor(k);
+    const steps = stepsFor(k).slice(0, kinds.join() === 'spread_in' ? 1 : undefined); // a network gets only gates
     const { kind = 'drop', direction = 'both', ports = '' } = blockWithoutPolicy(k);
     return steps.length ? steps.map(formOf) : [{ ...newStep(), kind, direction, ports }];
   });

@@ -32,7 +32,7 @@ export async function mitigate(i: Subject): Promise<void> {
     ui.response = await get<PolicyResponse>(path('answers', i.id, 'suggestion'));
     ui.block = null;
   } catch (e) {
-    if (e instanceof ApiError && e.code === 'not_found') await block(i);
+    if (e instanceof ApiError && e.code === 'not_found' && i.kind !== 'spread_in') await block(i);
     else ui.fail(e);
   }
 }

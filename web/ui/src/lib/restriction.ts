@@ -124,5 +124,7 @@ export const isAutomatic = (b: { actor?: string | undefined }): boolean => /^(po
 
 /** Whether one of the acting responses keeps moving the end of a block. It no longer does once a person has changed that end. */
 export function isRenewed(b: Block, acting: PolicyResponse[]): boolean {
-  return b.state === 'active' && acting.some((a) => a.blocks?.includes(b.id) && Date.parse(a.until ?? '') === Date.parse(b.ends_at ?? ''));
+  // The response to an attack on a network does not list its gates.
+  const has = (a: PolicyResponse) => (a.network ? b.note?.includes(a.incident) : a.blocks?.includes(b.id));
+  return b.state === 'active' && acting.some((a) => has(a) && Date.parse(a.until ?? '') === Date.parse(b.ends_at ?? ''));
 }

@@ -17,10 +17,11 @@
   import Time from '../components/common/Time.svelte';
   import TimeBar from '../components/charts/TimeBar.svelte';
   import Verdict from '../components/blocks/Verdict.svelte';
+  import Victims from '../components/incidents/Victims.svelte';
   import { alarm, severityOf } from '../lib/alarm.svelte';
   import { path } from '../lib/api';
   import { t } from '../lib/i18n.svelte';
-  import { amountOf, attacks, barOfBlock, chaptersOf, kindName, quotas, readStory, whom } from '../lib/incidents';
+  import { allAttacks, amountOf, barOfBlock, chaptersOf, kindName, quotas, readStory, whom } from '../lib/incidents';
   import { isHeldBack } from '../lib/incidentKinds';
   import { later } from '../lib/later';
   import { Live } from '../lib/live.svelte';
@@ -98,6 +99,7 @@
     {#if i.vm && i.restriction && (!i.ended || i.active_blocks)}<Verdict subject={{ vm: i.vm }} blocks={story.blocks} banners={false} />{/if}
     {#if i.expected}{@render expected()}{/if}
     {#if i.case}<Later load={later.case} incident={i} of={i.case} onchange={() => live.soon()} />{/if}
+    {#if i.victims}<Victims incident={i} />{/if}
     <div class="split">
       {#if measured}<section class="panel">
         <header><h2>{t().incidents.course}</h2><TimeBar {stretch} lengths={[]} /></header>
@@ -128,7 +130,7 @@
             <Shares title={t().incidents.fromPorts} of={i.seen.from_ports} />
             <Shares title={t().incidents.toPorts} of={i.seen.to_ports} />
           </div>
-          <p class="small muted">{t().incidents.sample(i.seen.packets, i.seen.one_of ?? 1, visible(i.seen.node, 40))} {#if attacks.includes(i.kind)}{t().incidents.forged}{/if}</p>
+          <p class="small muted">{t().incidents.sample(i.seen.packets, i.seen.one_of ?? 1, visible(i.seen.node, 40))} {#if allAttacks.includes(i.kind)}{t().incidents.forged}{/if}</p>
         {:else}<p class="muted">{i.seen?.problem ? t().incidents.story.notLooked(visible(i.seen.problem, 200)) : t().incidents.notSeen}</p>{/if}
       </div>
     </section>{/if}

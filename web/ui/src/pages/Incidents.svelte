@@ -11,7 +11,7 @@
   import Thresholds from '../components/incidents/Thresholds.svelte';
   import { get } from '../lib/api';
   import { ofIncidents } from '../lib/columns';
-  import { abuses, attacks, kindName, quotas, reported, type Incident } from '../lib/incidents';
+  import { abuses, allAttacks, kindName, quotas, reported, type Incident } from '../lib/incidents';
   import type { Incidents } from '../lib/types';
   import { language, t } from '../lib/i18n.svelte';
   import { Gradual } from '../lib/gradual.svelte';
@@ -26,7 +26,7 @@
   const kind = $derived(q.get('kind') ?? '');
   const node = $derived(q.get('node') ?? '');
   const search = $derived((q.get('search') ?? '').trim().toLowerCase());
-  const groups: Record<string, string[]> = { attacks: [...attacks, 'spread_in'], abuses, quotas, reported };
+  const groups: Record<string, string[]> = { attacks: allAttacks, abuses, quotas, reported };
   function fits(i: Incident): boolean {
     return (
       (!state || (state === 'open') === !i.ended) && (!kind || (groups[kind] ?? [kind]).includes(i.kind)) && (!node || i.node === node) &&

@@ -125,6 +125,7 @@ export const kinds: Record<string, Text> = {
   'account-addresses': ['account addresses', 'адресов клиента'],
   allowed_macs: ['allowed MAC addresses', 'разрешённых MAC-адресов'],
   answer: ['incident response', 'реакции на инцидент'],
+  victims: ['list of attacked VMs', 'списка атакованных машин'],
   app: ['app', 'приложения'],
   app_certificate: ['app certificate', 'сертификата приложения'],
   app_created: ['record of new apps', 'записи о новых приложениях'],

@@ -296,7 +296,7 @@ export const en = {
       scan: 'The VM tries many addresses or ports that do not answer. It is probably hacked.', syn_flood_out: 'The VM attacks others with connections that lead to nothing. It is probably hacked.',
       udp_flood_out: 'The VM floods others with UDP packets. It is probably hacked.', icmp_flood_out: 'The VM floods others with pings.', fragments_out: 'The VM floods others with pieces of packets.',
       flood_out: 'The VM sends more packets than its threshold allows. It may be an attack, or only very busy.',
-      spread_in: 'Many VMs of this network get small floods, each below its threshold. Together they can fill an uplink: ask your provider to filter them.', volume_in: 'The VM gets much traffic that it does not acknowledge. It is probably a flood of large packets.', volume_out: 'The VM sends much traffic that nobody acknowledges. It is probably a flood of large packets.',
+      spread_in: 'Many VMs of this network get small floods, each below its threshold. Gates can protect them. If an uplink is full, only your provider can help.', volume_in: 'The VM gets much traffic that it does not acknowledge. It is probably a flood of large packets.', volume_out: 'The VM sends much traffic that nobody acknowledges. It is probably a flood of large packets.',
       quota_near: 'Most of the traffic quota of this period is used.', quota_used: 'The traffic quota is used up. It is over when traffic is added, or the period ends.',
       traffic_day: 'More traffic since midnight (UTC) than the threshold allows. It is over at the next midnight.', traffic_month: 'More traffic since the first of the month (UTC) than the threshold allows. It is over when the month is.',
     } as Record<string, string>,

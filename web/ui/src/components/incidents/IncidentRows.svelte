@@ -6,6 +6,7 @@
   import { t } from '../../lib/i18n.svelte';
   import { href } from '../../lib/router.svelte';
   import { endText } from '../../texts/incidentState';
+  import { network } from '../../texts/network';
   import Icon from '../common/Icon.svelte';
   import Name from '../common/Name.svelte';
   import Mitigate from '../policy/Mitigate.svelte';
@@ -23,7 +24,7 @@
       <td class="what"><a class="badge {i.ended ? '' : severityOf([i])}" href={href('incidents', i.id)}>{#if !i.ended}<Icon name="warn" />{/if}{kindName(i.kind)}</a>{#if i.expected}{' '}<span class="badge ok">{t().incidents.expected}</span>{/if}</td>
       {#if vm}<td class="whom"><span><a href={whom(i).href}><Name text={whom(i).name} /></a>{#if i.restriction}{' '}<Restriction of={i.restriction} brief />{/if}</span></td>{/if}
       <td data-label={t().vms.node} class="nowrap">{#if i.node}<a href={href('nodes', i.node)}><Name text={i.node} max={30} /></a>{:else}–{/if}</td>
-      <td data-label={i.case ? t().incidents.check : t().incidents.peak} class="right" class:num={!i.case}>{#if i.case}<bdi>{checkText(i)}</bdi>{:else}{amountOf(i.kind, i.peak)}{/if}</td>
+      <td data-label={i.case ? t().incidents.check : t().incidents.peak} class="right" class:num={!i.case}>{#if i.case}<bdi>{checkText(i)}</bdi>{:else if i.vms}{network().floodOn(kindName(i.flood ?? ''), i.vms)}{:else}{amountOf(i.kind, i.peak)}{/if}</td>
       <td data-label={t().incidents.began}><Time at={i.began} relative /></td>
       <td data-label={t().incidents.state}>{#if i.ended}<span title={endText(i)}>{t().incidents.over} <Time at={i.ended} relative /></span>{:else}{t().incidents.goesOn}{/if}</td>
       <td class="actions"><Mitigate incident={i} look="small main" /></td>

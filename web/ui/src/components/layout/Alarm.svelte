@@ -32,7 +32,7 @@
     known = new Set(open.map((i) => i.id));
   }
   function call(i: Incident) {
-    const note = new Notification(kindName(i.kind), { body: `${visible(i.name || i.vm, 60)} ${t().alarm.on(visible(i.node, 40))}`, tag: i.id });
+    const note = new Notification(kindName(i.kind), { body: i.network ?? `${visible(i.name || i.vm, 60)} ${t().alarm.on(visible(i.node, 40))}`, tag: i.id });
     note.onclick = () => {
       window.focus();
       router.go(href('incidents', i.id));

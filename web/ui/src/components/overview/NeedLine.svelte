@@ -73,7 +73,7 @@
       {:else if c.incident}<a class="btn" href={href('incidents', c.incident)}>{texts.look}</a>{/if}
     {:else if line.kind === 'incident'}
       {@const i = line.incident}
-      {#if i.network || i.case || i.gated}<a class="btn" href={href('incidents', i.id)}>{texts.look}</a>
+      {#if i.case || i.gated}<a class="btn" href={href('incidents', i.id)}>{texts.look}</a>
       {:else}<Mitigate incident={i} />{/if}
     {:else}<a class="btn" href={href('blacklist', line.due.block.id)}>{texts.look}</a>{/if}
     <!-- An urgent report waits for an admin, so nobody can hide it. -->

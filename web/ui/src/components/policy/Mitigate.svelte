@@ -10,7 +10,7 @@
   const about = $derived(`${visible(whom(i).name, 40)}: ${kindName(i.kind)}`);
 </script>
 
-{#if !i.ended && !i.network && !isHandled(i)}
+{#if !i.ended && !isHandled(i)}
   {#if i.case || quotas.includes(i.kind)}
     <Do {look} label="{t().block.open} {about}" onclick={() => void block(i)}><Icon name="ban" />{t().block.open}</Do>
   {:else}

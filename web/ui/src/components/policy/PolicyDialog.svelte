@@ -3,7 +3,7 @@
   import { untrack } from 'svelte';
   import { path, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
-  import { abuses, attacks, kindName, quotas, reported } from '../../lib/incidents';
+  import { abuses, allAttacks, kindName, quotas, reported } from '../../lib/incidents';
   import { firstSteps, formOf, modes, nameOf, onReports, stepOf, type Policy, type StepForm } from '../../lib/policies';
   import type { AddedStep, PolicyPreview } from '../../lib/types';
   import { visible } from '../../lib/text';
@@ -78,7 +78,7 @@
   {#if !original}<div class="field"><label for="p-name">{t().access.name}</label><input id="p-name" type="text" maxlength="64" autocomplete="off" placeholder="spam" bind:value={name} /></div>{/if}
   <fieldset class="field">
     <legend class="label">{t().policies.on}</legend>
-    {#each [['attacks', attacks], ['abuses', abuses], ['quotas', quotas], ['reported', reported]] as const as [group, kinds] (group)}
+    {#each [['attacks', allAttacks], ['abuses', abuses], ['quotas', quotas], ['reported', reported]] as const as [group, kinds] (group)}
       <details open={kinds.some((k) => original?.on?.includes(k))}><summary>{t().incidents.groups[group]}</summary><div class="checks">{#each kinds as k (k)}<label class="check"><input type="checkbox" bind:group={on} value={k} />{kindName(k)}</label>{/each}</div></details>
     {/each}
     <span class="hint">{on.length ? on.map(kindName).join(', ') : t().policies.onHint}</span>
@@ -101,7 +101,7 @@
         <span class="hint">{detection().minDurationHint}</span>
       </div>
     {/if}
-    <Steps bind:steps {added} deadline={onReports(on)} attacked={!on.length || on.some((k) => attacks.includes(k))} />
+    <Steps bind:steps {added} deadline={onReports(on)} attacked={!on.length || on.some((k) => allAttacks.includes(k))} />
     <div class="row two">
       <div class="field"><label for="p-lasts">{t().policies.lasts}</label><input id="p-lasts" type="text" maxlength="32" bind:value={lasts} /></div>
       <div class="field"><label for="p-max">{t().policies.maxVMs}</label><input id="p-max" type="number" min="1" max="10000" bind:value={maxVMs} /></div>

@@ -3,7 +3,7 @@
   import { alarm } from '../../lib/alarm.svelte';
   import { newKey, path, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
-  import { attacks, kindName } from '../../lib/incidents';
+  import { allAttacks, kindName } from '../../lib/incidents';
   import { nameOf, stepText } from '../../lib/policies';
   import { mitigate, subjectOf } from '../../lib/respond';
   import { href } from '../../lib/router.svelte';
@@ -30,7 +30,7 @@
   }
 </script>
 
-<Need icon="siren" look={attacks.includes(a.kind) ? 'bad' : 'warn'} kind="proposal">
+<Need icon="siren" look={allAttacks.includes(a.kind) ? 'bad' : 'warn'} kind="proposal">
   <a href={href('incidents', a.incident)}><strong>{kindName(a.kind)}: <Name text={nameOf(a)} max={40} /></strong></a>
   <p class="small">{t().policies.proposes(visible(a.policy, 40))} <bdi>{a.steps.map(stepText).join(' → ')}</bdi></p>
   {#if a.why}<p class="small muted"><Name text={a.why} max={200} /></p>{/if}

@@ -9,18 +9,21 @@
   import { visible } from '../../lib/text';
   import type { PolicyResponse } from '../../lib/types';
   import { ui } from '../../lib/ui.svelte';
+  import { network } from '../../texts/network';
   import { response } from '../../texts/response';
   import Ask from '../forms/Ask.svelte';
   let { response: a, onclose }: { response: PolicyResponse; onclose: () => void } = $props();
   const name = $derived(visible(nameOf(a), 40));
   const onTrial = $derived(a.state === 'acting' && !!a.on_trial);
-  const acts = $derived(a.state === 'acting' && !onTrial);
+  const acts = $derived(a.state === 'acting' && !onTrial && !a.waiting);
   const origin = $derived(response()[originOf(a)](visible(a.policy, 40)));
   function originOf({ taken, recommended }: PolicyResponse) {
     if (onTrial) return 'onTrial';
     if (acts) return taken ? 'acts' : 'waits';
     return recommended ? 'recommended' : 'own';
   }
+  /** To how many more VMs of a network this user may give a gate. */
+  const limit = $derived((a.gate_limit ?? 0) - (a.gated ?? 0));
   async function start(key: string) {
     const { incident, plan } = a;
     const text = t().policies.accepted(name);
@@ -48,8 +51,14 @@
       </li>
     {/each}
   </ol>
+  {#if a.network}
+    <p data-network>{a.waiting ? network().waiting(a.waiting) : network().each(a.vms ?? 0)}</p>
+    {#if !acts && (a.waiting ?? a.vms ?? 0) > limit}<p class="warn">{network().limit(limit)}</p>{/if}
+  {/if}
   <p data-ends>{response().ends(a.lasts ?? '')}</p>
-  <div><button type="button" class="btn small" onclick={() => void block(subjectOf(a))}>{response().other}</button></div>
+  {#if !a.network}
+    <div><button type="button" class="btn small" onclick={() => void block(subjectOf(a))}>{response().other}</button></div>
+  {/if}
 </Ask>
 
 <style>

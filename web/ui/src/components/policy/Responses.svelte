@@ -9,6 +9,7 @@
   import { href } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { num, portText, visible } from '../../lib/text';
+  import { network } from '../../texts/network';
   import Ask from '../forms/Ask.svelte';
   import Do from '../forms/Do.svelte';
   import Empty from '../tables/Empty.svelte';
@@ -33,10 +34,10 @@
       <tbody>{#each all.slice(0, maxRows) as a (a.incident)}
         <tr>
           <td data-label={t().incidents.one}><a href={href('incidents', a.incident)}>{kindName(a.kind)}</a></td>
-          <td data-label={t().vms.columns.name}><a href={a.vm ? href('vms', a.vm) : href('accounts', a.account ?? '')}><Name text={a.vm ? nameOf(a) : accountTitle(a.account ?? '') || nameOf(a)} max={a.vm ? 40 : 80} /></a></td>
+          <td data-label={t().vms.columns.name}><a href={a.network ? href('incidents', a.incident) : a.vm ? href('vms', a.vm) : href('accounts', a.account ?? '')}><Name text={a.vm || a.network ? nameOf(a) : accountTitle(a.account ?? '') || nameOf(a)} max={a.vm ? 40 : 80} /></a></td>
           <td data-label={t().policies.policy}><Name text={a.policy} max={40} /></td>
           <td data-label={t().incidents.state}><span><span class="badge {looks[a.state]}">{t().policies.states[a.state]}</span>{#if a.by}{' '}<span class="small muted"><Name text={who(a.by)} max={40} /></span>{/if}<Deadline response={a} />{#if a.why}<br /><span class="small muted"><Name text={a.why} max={160} /></span>{/if}</span></td>
-          <td data-label={t().policies.what}><span>{#each a.blocks ?? [] as b (b)}<a href={href('blacklist', b)}>{b}</a> {:else}{#if !a.syn_proxy && !a.in_force}–{/if}{/each}{#if a.syn_proxy}{t().policies.steps['synproxy']} {a.syn_proxy.map(portText).join(', ')} {/if}{#each a.in_force ?? [] as s (s.kind + s.parameter)}<bdi>{stepText(s)}</bdi> {/each}</span></td>
+          <td data-label={t().policies.what}><span>{#each a.blocks ?? [] as b (b)}<a href={href('blacklist', b)}>{b}</a> {:else}{#if a.network}{network().gates(a.gated ?? 0, a.vms ?? 0)}{:else if !a.syn_proxy && !a.in_force}–{/if}{/each}{#if a.syn_proxy}{t().policies.steps['synproxy']} {a.syn_proxy.map(portText).join(', ')} {/if}{#each a.in_force ?? [] as s (s.kind + s.parameter)}<bdi>{stepText(s)}</bdi> {/each}</span></td>
           <td data-label={t().incidents.began}><Time at={a.since} relative /></td>
           <td class="actions">{#if a.state === 'acting'}<Do look="small" label={`${t().policies.stop} ${visible(nameOf(a), 40)}`} onclick={() => (stop = a)}>{t().policies.stop}</Do>{/if}</td>
         </tr>
@@ -47,5 +48,5 @@
 </section>
 {#if stop}
   {@const a = stop}
-  <Ask title={t().policies.stopTitle(visible(nameOf(a), 40))} word={t().policies.stop} scope="operator" run={(key) => send('POST', path('answers', a.incident, 'decline'), undefined, { key }).then(() => live.soon())} onclose={() => (stop = null)}><p>{t().policies.stopAsk}</p></Ask>
+  <Ask title={t().policies.stopTitle(visible(nameOf(a), 40))} word={t().policies.stop} scope="operator" run={(key) => send('POST', path('answers', a.incident, 'decline'), undefined, { key }).then(() => live.soon())} onclose={() => (stop = null)}><p>{a.network ? network().stop : t().policies.stopAsk}</p></Ask>
 {/if}
