@@ -183,3 +183,23 @@ func TestPoliciesForNetworksAreChecked(t *testing.T) {
 		t.Errorf("during an upgrade: %+v, %+v", put, start)
 	}
 }
+
+func TestAnAutomaticResponseToANetworkRespectsEachVM(t *testing.T) {
+	inFleet(t, func(t *testing.T, f *fleet) {
+		f.bomb(6)
+		ops, _ := shared.AddVictims(f.View(), "net", []string{"deleted", "vm-1"}) // vm-1 has an address of another network by now
+		f.Apply(fsm.Batch{Ops: ops})
+		f.policy("asks", `{"vm":"a0","mode":"propose","steps":[{"kind":"gate"}]}`)
+		f.policy("acts", `{"vm":"a1","mode":"act","steps":[{"kind":"gate"}]}`)
+		f.policy("drops", `{"vm":"a2","mode":"act","steps":[{"kind":"drop"}]}`)
+		f.Apply(fsm.AddBlock{Target: fsm.Target{VM: "a3"}, Terms: fsm.Terms{Kind: fsm.Drop, Direction: fsm.Out}})
+		f.policy("p", `{"on":["spread_in"],"mode":"act","max_vms":6,"steps":[{"kind":"gate"}]}`)
+		const leftOut = "left out: a0 (its own policy asks applies), a2 (its own policy drops applies)"
+		want(t, "it acts", f.gates(), "acting 4 "+leftOut)
+		f.Apply(fsm.PatchBlock{ID: f.gateOn("a5").ID, EndsAt: new(time.Now().Add(2 * time.Hour))})
+		time.Sleep(time.Hour)
+		want(t, "a gate whose end a person has changed", f.blocks("a5"), "gate active 60m")
+		f.policy("p", `{"on":["spread_in"],"mode":"act","max_vms":4,"steps":[{"kind":"gate","rate":{"packets_per_second":300}}]}`)
+		want(t, "an edit at the limit", fmt.Sprint(f.gateOn("a4").GateRate(), " ", f.gates()), "300 acting 4 "+leftOut)
+	})
+}
