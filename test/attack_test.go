@@ -105,5 +105,11 @@ func (d *drill) carpetBombing(t *testing.T, guide string) {
 	d.follow(guide)
 	d.saw("palisade incident show $INCIDENT", `(?s)udp_flood.*VMs +5: guest.*from +.*different ones in all`)
 	d.Eventually(t, "the gates drop most of the flood", eachGets(0, 200))
+	d.Eventually(t, "the incident says so", func() error {
+		var now sense.Detailed
+		err := d.Call(t.Context(), "node-1", http.MethodGet, "/v1/incidents/"+found.ID, nil, &now)
+		e := now.GateEffect
+		return errors.Join(err, errorUnless(e != nil && e.State == "holds" && e.Dropped > e.Passed, fmt.Sprintf("the effect is %+v", e)))
+	})
 	testnet.Transfers(t, "a client behind the gate", old, outside.Connects(t, server.V4, 443))
 }

@@ -2,6 +2,7 @@ package sense
 
 import (
 	"context"
+	"maps"
 	"math"
 	"slices"
 
@@ -38,21 +39,21 @@ func (d *detector) GateEffects(_ context.Context, ids []string) *map[string]Gate
 	for _, o := range d.open {
 		drops, read := d.discarded[o.record.VM]
 		if r := d.ruleOf(&o.record); read && r != nil && slices.Contains(ids, o.id) {
-			effects[o.id] = o.gateEffect(drops.gated.in(r))
+			effects[o.id] = judgeGate(o.tried, o.passed, drops.gated.in(r), o.record.Ceiling)
 		}
 	}
 	return &effects
 }
 
-// gateEffect judges the last step of an attack. byGate is all that the gate has dropped, of which the incident may count only a part.
-func (o *open) gateEffect(byGate float64) GateEffect {
-	e := GateEffect{Dropped: math.Ceil(max(o.tried-o.passed, byGate)), Passed: math.Round(o.passed)}
+// judgeGate judges the last step of an attack. byGate is all that the gate has dropped, of which the incident may count only a part.
+func judgeGate(tried, passed, byGate, threshold float64) GateEffect {
+	e := GateEffect{Dropped: math.Ceil(max(tried-passed, byGate)), Passed: math.Round(passed)}
 	switch {
-	case o.tried < o.record.Ceiling:
+	case tried < threshold:
 		e.State = gatePaused
 	case e.Dropped == 0:
 		e.State = gateIdle
-	case o.passed < o.record.Ceiling, o.passed <= o.tried/remainder:
+	case passed < threshold, passed <= tried/remainder:
 		e.State = gateHolds
 	default:
 		e.State = gatePartial
@@ -65,6 +66,10 @@ func setGateEffects(ctx context.Context, f api.Fleet, all ...*Listed) {
 	var ids, nodes []string
 	gated := slices.DeleteFunc(slices.Clone(all), func(l *Listed) bool { return !l.Gated || l.Ended != nil })
 	for _, l := range gated {
+		if l.Network != "" {
+			l.GateEffect = networkGateEffect(ctx, f, l)
+			continue
+		}
 		ids, nodes = append(ids, l.ID), append(nodes, l.Node)
 	}
 	if len(ids) == 0 {
@@ -79,6 +84,28 @@ func setGateEffects(ctx context.Context, f api.Fleet, all ...*Listed) {
 			}
 		}
 	}
+}
+
+// networkGateEffect adds up what the gates of an attacked network drop. It returns nil unless all nodes of its VMs answer.
+func networkGateEffect(ctx context.Context, f api.Fleet, l *Listed) *GateEffect {
+	nodes := map[string]bool{}
+	for _, victim := range victimsOf(f.View(), l.ID, &l.Incident) {
+		nodes[victim.Node] = true
+	}
+	delete(nodes, "") // of VMs that no longer exist
+	answers, silent := fanout.Ask(ctx, f.Only(slices.Sorted(maps.Keys(nodes))), askShares, struct{}{})
+	if len(silent) > 0 {
+		return nil
+	}
+	var tried, dropped float64
+	for _, answer := range answers {
+		for _, s := range *answer.Answer {
+			if s.Network.String() == l.Network && s.Kind == l.Flood {
+				tried, dropped = tried+s.Percent, dropped+s.Dropped
+			}
+		}
+	}
+	return new(judgeGate(tried, tried-dropped, dropped, l.Ceiling))
 }
 
 // Text describes the effect on a kind of attack. e may be nil.
