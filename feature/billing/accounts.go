@@ -7,6 +7,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -33,9 +34,11 @@ func findAccountConflicts(view *fsm.View) string {
 			switch {
 			case other == "":
 			case merged:
-				found.Add(s.Client, "%s and %s both have a client %q, and these share one account", other, system.Actor, s.Client)
+				found.Add(s.Client, "%s and %s both have a client %q, and these share one account",
+					actors.Name(other), actors.Name(system.Actor), s.Client)
 			default:
-				found.Add(s.Client, "%s and %s both have a client %q, so the VMs of the second get no owner", other, system.Actor, s.Client)
+				found.Add(s.Client, "%s and %s both have a client %q, so the VMs of the second get no owner", actors.Name(other),
+					actors.Name(system.Actor), s.Client)
 			}
 		}
 	}
@@ -62,11 +65,15 @@ func accountRoutes() []api.Route {
 }
 
 func shareClients(ctx context.Context, f api.Fleet, in *sharedClientsInput) (*struct{}, error) {
-	state := syncstate.Read(f.View(), in.Body.Actor, fsm.ReasonUnpaid)
+	actor, err := systemNamed(f.View(), "body.actor", in.Body.Actor)
+	if err != nil {
+		return nil, err
+	}
+	state := syncstate.Read(f.View(), actor, fsm.ReasonUnpaid)
 	if state.Revision == 0 {
 		return nil, api.Refuse(wire.CodeNotFound, "%q has reported no services; palisade billing syncs lists the billing systems", in.Body.Actor)
 	}
 	state.SharesClients = in.Body.Shared
-	_, err := f.Propose(ctx, in.WriteInput, state.Claim(), api.Fields{})
+	_, err = f.Propose(ctx, in.WriteInput, state.Claim(), api.Fields{})
 	return &struct{}{}, err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/state/follow"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/syncstate"
@@ -86,13 +87,13 @@ func affectsAddresses(e *fsm.Event) bool {
 }
 
 func trustedSystems(view *fsm.View) string {
-	var actors []string
+	var trusted []string
 	for run := range syncstate.Runs(view) {
 		if run.TrustsAddresses {
-			actors = append(actors, run.Actor)
+			trusted = append(trusted, run.Actor)
 		}
 	}
-	return strings.Join(actors, " ")
+	return strings.Join(trusted, " ")
 }
 
 func planAddresses(view *fsm.View) (plan addressPlan) {
@@ -116,7 +117,7 @@ func planAddresses(view *fsm.View) (plan addressPlan) {
 		if errors.Is(refusal, syncstate.ErrNoOwnNetworks) {
 			noOwnNetworks = true
 		} else if refusal != nil {
-			refusals.Add(s.ID, "service %s of %s: %s", s.ID, run.Actor, refusal)
+			refusals.Add(s.ID, "service %s of %s: %s", s.ID, actors.Name(run.Actor), refusal)
 		}
 	}
 	plan.refusals = refusals.String()

@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/util/console"
 )
@@ -55,7 +56,11 @@ func listDebtors(ctx context.Context, f api.Fleet, in *debtorsInput) (*feature.O
 	if err != nil {
 		return nil, err
 	}
-	waiting := syncstate.ReadRun(v, in.Actor, fsm.ReasonUnpaid).Debtors(f.Now()).Waiting()
+	actor, err := systemNamed(v, "query.actor", in.Actor)
+	if err != nil {
+		return nil, err
+	}
+	waiting := syncstate.ReadRun(v, actor, fsm.ReasonUnpaid).Debtors(f.Now()).Waiting()
 	out := stoppedDebtors{Digest: waiting.Digest(), Accounts: waiting.Accounts(), Items: make([]stoppedDebtor, len(waiting))}
 	out.AtOnce = slices.ContainsFunc(waiting, func(d syncstate.Debtor) bool { return d.Request.IsFresh(f.Now()) })
 	for i := range waiting {
@@ -81,7 +86,7 @@ func stoppedByLimit(v *fsm.View) string {
 	var out []string
 	for run := range syncstate.Runs(v) {
 		if stop := describeStop(&run); stop != "" && !run.TokenDeleted(v) {
-			out = append(out, run.Actor+": "+stop)
+			out = append(out, actors.Name(run.Actor)+": "+stop)
 		}
 	}
 	return strings.Join(out, "; ")
@@ -131,7 +136,7 @@ func (c *admitCmd) review(ctx context.Context, t console.Terminal) (string, erro
 		return "", err
 	}
 	if len(debtors.Items) == 0 {
-		return "", fmt.Errorf("no debtors of %s wait for an admission. Root on a node is unix:0; palisade billing syncs lists all billing "+
+		return "", fmt.Errorf("no debtors of %s wait for an admission; palisade billing syncs lists all billing "+
 			"systems. If that shows a stopped run, its next one names the debtors", c.Actor)
 	}
 	if c.List || !t.JSON() { // or there would be two documents

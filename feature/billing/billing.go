@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/state/tenancy"
 )
@@ -128,7 +129,7 @@ func refusedSyncs(v *fsm.View) string {
 	var out []string
 	for run := range syncstate.Runs(v) {
 		if run.Refusal != "" && !run.TokenDeleted(v) {
-			out = append(out, fmt.Sprintf("the last sync of %s for %s: %s", run.Actor, run.Reason, run.Refusal))
+			out = append(out, fmt.Sprintf("the last sync of %s for %s: %s", actors.Name(run.Actor), run.Reason, run.Refusal))
 		}
 	}
 	return strings.Join(out, "; ")

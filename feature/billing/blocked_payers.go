@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -29,7 +30,7 @@ func findBlockedPayers(view *fsm.View, now time.Time) string {
 				continue
 			}
 			found.Add(vm.ID, "service %s of %s is active, but %s has blocked its VM %s for unpaid (%s on %s)",
-				service, actor, b.Actor, vm.ID, b.ID, b.Target)
+				service, actors.Name(actor), actors.Name(b.Actor), vm.ID, b.ID, b.Target)
 			break
 		}
 	}

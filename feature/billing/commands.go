@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/language"
 	"github.com/palisade/palisade/internal/util/console"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -46,7 +47,7 @@ func (*syncsCmd) Run(ctx context.Context, t console.Terminal) error {
 }
 
 type servicesCmd struct {
-	Search string `arg:"" optional:"" help:"Only services with exactly this id, client, VM id, state or match."`
+	Search string `arg:"" optional:"" help:"Only services with this id, client, VM, state, match or billing system."`
 }
 
 func (c *servicesCmd) Run(ctx context.Context, t console.Terminal) error {
@@ -71,6 +72,9 @@ func (c *servicesCmd) Run(ctx context.Context, t console.Terminal) error {
 	}
 	var rows [][]string
 	for _, s := range all.Items {
+		if language.Interactive(t) { // scripts expect the id
+			s.VM = cmp.Or(s.VMName, s.VM)
+		}
 		rows = append(rows, []string{s.ID, cmp.Or(s.Client, "-"), s.State, cmp.Or(s.VM, s.Name, "-"), s.Match, s.Actor})
 	}
 	return t.PrintTable([]string{"SERVICE", "CLIENT", "STATE", "VM", "MATCH", "ACTOR"}, rows)

@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/agent/kit/reconcile"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/state/causes"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/retention"
@@ -72,7 +73,7 @@ func findUnbound(view *fsm.View, now time.Time) string {
 				continue
 			}
 			if why := mismatch(view, system.Actor, &s, vm, bound); why != "" {
-				found.Add(vm.ID, "service %s of %s is for VM %s, %s", s.ID, system.Actor, vm.ID, why)
+				found.Add(vm.ID, "service %s of %s is for VM %s, %s", s.ID, actors.Name(system.Actor), vm.ID, why)
 			}
 		}
 	}

@@ -11,6 +11,8 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/actors"
+	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
@@ -23,6 +25,7 @@ type billingService struct {
 	State  string `json:"state" enum:"active,suspended,ended" doc:"The last reported state"`
 	Name   string `json:"name,omitempty" doc:"The id, name or address by which the billing system refers to the VM"`
 	VM     string `json:"vm,omitempty" doc:"Id of the VM to which the service was last bound"`
+	VMName string `json:"vm_name,omitempty" doc:"Name of that VM, while it is the one that was bound"`
 	Match  string `json:"match" enum:"bound,shared,none,gone,reassigned,uncertain" doc:"How the service related to that VM when it was last reported"`
 
 	Addresses []string `json:"addresses,omitempty" nullable:"false" doc:"The reported addresses, including those that are ignored"`
@@ -32,7 +35,7 @@ type billingService struct {
 
 type listServicesInput struct {
 	api.PageInput
-	Search string `query:"search" maxLength:"255" doc:"Only services with exactly this id, client, VM, state or match"`
+	Search string `query:"search" maxLength:"255" doc:"Only services with this whole id, client, VM, state, match or billing system, in any case. Clients and VMs may be given by name"`
 }
 
 type rebindInput struct {
@@ -63,16 +66,31 @@ func billingSystems(v *fsm.View) (all []*syncstate.State) {
 	return all
 }
 
-func listServices(_ context.Context, f api.Fleet, in *listServicesInput) (*feature.Output[wire.Page[billingService]], error) {
+// isFoundBy reports whether a search selects the service. clients are the accounts that have the text as their name.
+func (s *billingService) isFoundBy(search string, clients []string) bool {
+	equal := func(field string) bool { return strings.EqualFold(field, search) }
+	return search == "" || slices.ContainsFunc([]string{s.ID, s.Client, s.State, s.Name, s.VM, s.VMName, s.Match}, equal) ||
+		actors.IsCalled(s.Actor, search) || slices.Contains(clients, s.Client)
+}
+
+func listServices(ctx context.Context, f api.Fleet, in *listServicesInput) (*feature.Output[wire.Page[billingService]], error) {
+	view := f.View()
+	var clients []string
+	if in.Search != "" {
+		clients = shared.AccountsNamed(view, in.Search, api.ReadsEmail(ctx))
+	}
 	list := func(after string) iter.Seq[billingService] {
 		return func(yield func(billingService) bool) {
-			for _, state := range billingSystems(f.View()) {
+			for _, state := range billingSystems(view) {
 				for o, s := range state.ServicesAfter(after) {
 					out := billingService{
 						Actor: state.Actor, ID: s.ID, Client: s.Client, State: s.State, Name: s.Name, VM: s.VM, Match: string(s.Match), key: o.ID,
 						Addresses: strings.Fields(s.Addresses),
 					}
-					if slices.Contains([]string{"", s.ID, s.Client, s.State, s.Name, s.VM, out.Match}, in.Search) && !yield(out) {
+					if vm, known := view.VM(s.VM); known && s.WasBoundTo(vm) { // otherwise, the id may be another customer's now
+						out.VMName = vm.Name
+					}
+					if out.isFoundBy(in.Search, clients) && !yield(out) {
 						return
 					}
 				}
@@ -85,20 +103,25 @@ func listServices(_ context.Context, f api.Fleet, in *listServicesInput) (*featu
 }
 
 func rebind(ctx context.Context, f api.Fleet, in *rebindInput) (*struct{}, error) {
+	actor, err := systemNamed(f.View(), "query.actor", in.Actor)
+	if err != nil {
+		return nil, err
+	}
 	var op fsm.Op
-	var actors []string
+	var systems []string
 	for _, state := range billingSystems(f.View()) {
-		if s, known := state.Service(in.ID); known && (in.Actor == "" || in.Actor == state.Actor) {
+		if s, known := state.Service(in.ID); known && (actor == "" || actor == state.Actor) {
 			s.Unbind()
-			op, actors = state.PutService(s), append(actors, state.Actor)
+			op, systems = state.PutService(s), append(systems, state.Actor)
 		}
 	}
 	switch {
-	case len(actors) == 0:
+	case len(systems) == 0:
 		return nil, api.Refuse(wire.CodeNotFound, "there is no service %q; palisade billing services lists them", in.ID)
-	case len(actors) > 1:
-		return nil, api.Refuse(wire.CodeAmbiguous, "%s each have a service %q; choose one with --actor", strings.Join(actors, " and "), in.ID)
+	case len(systems) > 1:
+		return nil, api.Refuse(wire.CodeAmbiguous, "%s each have a service %q; choose one with --actor",
+			strings.Join(systems, " and "), in.ID)
 	}
-	_, err := f.Propose(ctx, in.WriteInput, op, api.Fields{})
+	_, err = f.Propose(ctx, in.WriteInput, op, api.Fields{})
 	return &struct{}{}, err
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
@@ -70,7 +71,11 @@ func syncsOf(v *fsm.View) []billingSync {
 }
 
 func forgetSync(ctx context.Context, f api.Fleet, in *forgetInput) (*struct{}, error) {
-	state := syncstate.Read(f.View(), in.Actor, in.Reason)
+	actor, err := systemNamed(f.View(), "query.actor", in.Actor)
+	if err != nil {
+		return nil, err
+	}
+	state := syncstate.Read(f.View(), actor, in.Reason)
 	if state.Revision == 0 {
 		return nil, api.Refuse(wire.CodeNotFound, "%q has no sync for %q; palisade billing syncs lists them", in.Actor, in.Reason)
 	}
@@ -84,7 +89,7 @@ func forgetSync(ctx context.Context, f api.Fleet, in *forgetInput) (*struct{}, e
 		}
 	}
 	state.Run = syncstate.Run{Actor: state.Actor, Reason: state.Reason, Parts: state.Parts, ReplacedBy: state.ReplacedBy}
-	_, err := f.Propose(ctx, in.WriteInput, state.Claim(), api.Fields{})
+	_, err = f.Propose(ctx, in.WriteInput, state.Claim(), api.Fields{})
 	return &struct{}{}, err
 }
 
@@ -94,7 +99,7 @@ func stoppedSyncs(v *fsm.View, now time.Time) string {
 	out := waitingTokens(v)
 	for _, s := range syncsOf(v) {
 		if !s.Due.IsZero() && now.After(s.Due) {
-			out = append(out, fmt.Sprintf("the regular sync of %s for %s has not run since %s", s.Actor, s.Reason,
+			out = append(out, fmt.Sprintf("the regular sync of %s for %s has not run since %s", actors.Name(s.Actor), s.Reason,
 				s.LastRun.UTC().Format("2006-01-02 15:04 MST")))
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/util/console"
 )
@@ -42,19 +43,32 @@ func trustNames(ctx context.Context, f api.Fleet, in *trustedNamesInput) (*struc
 	return &struct{}{}, err
 }
 
+// systemNamed returns the actor of the billing system that a field of a request names.
+func systemNamed(view *fsm.View, field, name string) (string, error) {
+	actor, err := actors.ResolveSystem(view, name)
+	if err != nil {
+		return "", api.RefuseField(field, name, "%s", err)
+	}
+	return actor, nil
+}
+
 // systemToTrust returns the state of a billing system, which need not have reported yet.
 func systemToTrust(view *fsm.View, actor string) (*syncstate.State, error) {
+	actor, err := systemNamed(view, "body.actor", actor)
+	if err != nil {
+		return nil, err
+	}
 	state := syncstate.Read(view, actor, fsm.ReasonUnpaid)
 	if state.Revision == 0 && syncstate.ScopeOf(view, actor) == "" {
 		return nil, api.Refuse(wire.CodeNotFound, "%q is not a token or user, such as token:whmcs; palisade token ls lists the tokens. "+
-			"Root on a node is unix:0, once it has reported", actor)
+			"Root on a node counts once it has reported", actor)
 	}
 	return state, nil
 }
 
-// actorNamed takes a plain name for that of a token.
+// actorNamed takes a plain name for that of a token. Only the node can tell whom root means.
 func actorNamed(name string) string {
-	if strings.Contains(name, ":") {
+	if strings.Contains(name, ":") || name == actors.RootName {
 		return name
 	}
 	return "token:" + name

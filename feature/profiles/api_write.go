@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/state/syncstate"
 	"github.com/palisade/palisade/internal/util/text"
@@ -164,8 +165,12 @@ func (e *profileErasure) changes(view *fsm.View) (changes []profileChange, err e
 	if e.SentBy == "" {
 		return changes, nil
 	}
+	sender, err := actors.ResolveSystem(view, e.SentBy)
+	if err != nil {
+		return nil, api.RefuseField("body.sent_by", e.SentBy, "%s", err)
+	}
 	for _, p := range kindProfile.All(view) {
-		if p.SentBy == e.SentBy {
+		if p.SentBy == sender {
 			changes = append(changes, p.withoutBilling())
 		}
 	}

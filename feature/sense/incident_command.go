@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/language"
 	"github.com/palisade/palisade/internal/util/console"
@@ -44,7 +45,7 @@ func (c *incidentLsCmd) Run(ctx context.Context, t console.Terminal) error {
 			}
 			peak := incident.Figure(i.Peak) + " " + incident.KindOf(i.Kind).Unit
 			if i.Case != nil {
-				peak = i.CheckText()
+				peak = actors.InText(i.CheckText())
 			}
 			if i.VMs > 0 {
 				peak = fmt.Sprintf("%s on %d VMs, together %s %% of a threshold", incident.KindOf(i.Flood).Name, i.VMs, incident.Figure(i.Peak))

@@ -16,6 +16,7 @@ import (
 	"unicode"
 
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/state/incident"
 	"github.com/palisade/palisade/internal/state/language"
 	"github.com/palisade/palisade/internal/util/console"
@@ -120,7 +121,7 @@ func (d *Detailed) text(kindName string) string {
 		line("still blocked", "no")
 	}
 	if d.Case != nil {
-		line("check", "%s", d.CheckText())
+		line("check", "%s", actors.InText(d.CheckText()))
 		if source := incident.AddressSourceText(d.Case.AddressSource); source != "" {
 			line("source", "%s", source)
 		}

@@ -2,7 +2,8 @@ package timeline
 
 import (
 	"bytes"
-	"strings"
+
+	"github.com/palisade/palisade/internal/state/actors"
 )
 
 // A window knows who caused each of its moments, so that a request for one actor reads no records of the others.
@@ -38,7 +39,7 @@ func (win *window) addBanActor(line []byte, seq uint64) error {
 // recordsBy returns the records whose moments were caused by an actor with this name. found is false if there are none.
 func (win *window) recordsBy(name string) (all recordSet, found bool) {
 	for actor := range win.actors {
-		if !isCalled(actor, name) {
+		if !actors.IsCalled(actor, name) {
 			continue
 		}
 		found = true
@@ -47,10 +48,4 @@ func (win *window) recordsBy(name string) (all recordSet, found bool) {
 		}
 	}
 	return all, found
-}
-
-// isCalled reports whether a name means the actor. It may leave out the actor's kind: ann is user:ann, and also token:ann.
-func isCalled(actor, name string) bool {
-	_, short, _ := strings.Cut(actor, ":")
-	return strings.EqualFold(actor, name) || strings.EqualFold(short, name)
 }

@@ -13,6 +13,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/actors"
 )
 
 // askLists asks a node for the histories of lists, by name.
@@ -141,7 +142,7 @@ func (l *listsThen) moments(s *subject) (all []Moment) {
 		}
 		for _, c := range l.histories[list].Changes(l.addresses, l.period) {
 			affects := func(u listhistory.Use) bool { return s.isAffectedBy(&u, c.Addresses) }
-			if s.actor != "" && !isCalled(c.Actor, s.actor) || !slices.ContainsFunc(uses, affects) {
+			if s.actor != "" && !actors.IsCalled(c.Actor, s.actor) || !slices.ContainsFunc(uses, affects) {
 				continue
 			}
 			m := momentOfList(list, &c)

@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
@@ -97,7 +98,8 @@ func (s *subject) search(f api.Fleet, text string, byEmail bool) {
 	}
 	_, isUser := v.User(text)
 	_, isToken := v.Token(text)
-	isActor := isUser || isToken || strings.Contains(text, ":") // a customer's name must not hide what staff have done
+	// A customer's name must not hide what staff have done.
+	isActor := isUser || isToken || strings.Contains(text, ":") || actors.IsCalled(actors.Root, text)
 	if named := shared.AccountsNamed(v, text, byEmail); len(named) == 1 && !isActor {
 		s.addAccount(v, named[0])
 		return
@@ -194,7 +196,7 @@ func (s *subject) sendsTo(to fsm.Target, named func(netip.Prefix) bool) bool {
 
 // includes reports whether a moment is about the subject.
 func (s *subject) includes(m *Moment) bool {
-	if s.actor != "" && !isCalled(m.Actor, s.actor) {
+	if s.actor != "" && !actors.IsCalled(m.Actor, s.actor) {
 		return false
 	}
 	switch {

@@ -146,6 +146,7 @@ var folders = []folder{
 	{"agent/recovery", state, "computes what a restore would lose, and what a recovery has lost"},
 	{"enforce", state, "computes the kernel's elements from the state, without I/O"},
 	{"fsm", state, "the replicated state: commands, snapshots, views, changes. No clock, I/O, goroutines, randomness or logs"},
+	{"internal/state/actors", state, "names actors for people, and reads the names that they type"},
 	{"internal/state/addrscope", state, "defines which traffic of a VM is public"},
 	{"internal/state/bans", state, "defines what fail2ban, CrowdSec and similar programs may block"},
 	{"internal/state/causes", state, "says which blocks restrict a VM, why, and what ends them"},

@@ -22,7 +22,7 @@ import (
 const (
 	// auditScan limits how many records are examined for one page. If few of them match, the page is short and its cursor continues.
 	auditScan = 50_000
-	// skipsPerScan is how many records that the parameter ban excludes count as one in auditScan. They are not decoded.
+	// skipsPerScan is how many records that FilterInput.skips count as one in auditScan. They are not decoded.
 	skipsPerScan = 10
 	// auditWindow is how many records are read at once when listing backwards.
 	auditWindow       = 5_000
@@ -93,7 +93,7 @@ type auditList struct {
 	last   uint64 // number of the last record that was looked at
 	more   bool   // more records follow
 
-	skipped int // records that the parameter ban has excluded
+	skipped int // records that FilterInput.skips has excluded
 }
 
 // exhausted reports whether the page has done its share of work, after it has looked at a number of records.
@@ -197,7 +197,7 @@ func (s *Resource) shownLine(scope fsm.Scope) func(line []byte) ([]byte, error) 
 }
 
 func (l *auditList) record(line []byte) (r wire.AuditRecord, match bool, err error) {
-	if l.in.excludesByBan(line) {
+	if l.in.skips(line) {
 		l.skipped++
 		before, err := fsm.AuditFrom(line)
 		return wire.AuditRecord{Seq: before.Seq + 1}, false, err
@@ -255,7 +255,7 @@ func (s *Resource) exportAudit(ctx context.Context, w http.ResponseWriter, in *e
 		if err == nil && in.To != 0 && before.Seq >= in.To {
 			return false
 		}
-		if in.excludesByBan(line) {
+		if in.skips(line) {
 			return true
 		}
 		if line, failed = show(line); failed != nil {

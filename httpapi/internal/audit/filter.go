@@ -14,24 +14,36 @@ import (
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/state/bans"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 )
 
+const (
+	anonymous = "anonymous"                     // the name for the actor of refused logins
+	byRoot    = `"actor":"` + actors.Root + `"` // as a stored record has it
+)
+
 // FilterInput has the parameters that select records, in the list and in the export.
 type FilterInput struct {
-	Actor   string    `query:"actor" maxLength:"255" doc:"Only records of this actor, as in user:ann or ann; me stands for the caller itself"`
+	Actor   string    `query:"actor" maxLength:"255" doc:"Only records of this actor, as in user:ann, ann or root; me stands for the caller itself"`
 	Object  string    `query:"object" maxLength:"255" doc:"Only records about the object, VM, account, address or user with this id or name"`
 	Action  string    `query:"action" maxLength:"128" doc:"Only records of this action, or of all actions that begin with it and a dot. A colon adds the change, or an object's kind or id, as in user.put:password or object.put:quota" example:"block.add"`
 	Outcome string    `query:"outcome" maxLength:"64" doc:"Only records with this outcome: done, or the code of a refusal"`
 	Search  string    `query:"search" maxLength:"255" doc:"Only records that contain this text, or are about the VM with this name or address"`
+	Terms   string    `query:"terms" maxLength:"8000" doc:"Only records that match each line. A line has the beginning of a word in the record, or in the name of its VM or account. Alternatives follow after tabs: a text of the stored record, or action= with a value of that parameter, and then +new or +old if the object must not or must have existed"`
+	Origin  string    `query:"origin" enum:"people,system" doc:"people: only records of people and their programs, and logins; system: only what nodes, policies, quotas and schedules did, and the bookkeeping of syncs"`
 	Since   time.Time `query:"since" doc:"Only records from this time on"`
 	Until   time.Time `query:"until" doc:"Only records before this time"`
 
 	Ban bans.Filter `query:"ban" enum:"true,false" doc:"true: only bans; false: everything else"`
 }
 
-func (in *FilterInput) excludesByBan(line []byte) bool {
+// skips applies the parameters origin and ban, which need no decoding.
+func (in *FilterInput) skips(line []byte) bool {
+	if in.Origin != "" && isByPeople(line) != (in.Origin == "people") {
+		return true
+	}
 	if in.Ban == "" {
 		return false
 	}
@@ -45,8 +57,9 @@ type filter struct {
 	search  []string // texts in lower case; a record must have one of them, if there are any
 	objects []string // ids; a record must be about one of them, if there are any
 	byName  bool     // the state has nothing that Object stands for, so the names in records count too
+	terms   []term
 	quick   prefilter
-	lowered []byte // hasText's buffer
+	lowered []byte // lower's buffer
 }
 
 func newFilter(ctx context.Context, v *fsm.View, in *FilterInput) (filter, error) {
@@ -66,12 +79,14 @@ func newFilter(ctx context.Context, v *fsm.View, in *FilterInput) (filter, error
 		f.objects, f.byName = append([]string{in.Object}, ids...), len(ids) == 0
 	}
 	f.quick = newPrefilter(&f)
-	return f, nil
+	var err error
+	f.terms, err = parseTerms(ctx, v, in.Terms)
+	return f, err
 }
 
-// read reports whether the filter selects a line. Of other lines, r may have only the number. The caller checks the parameter ban.
+// read reports whether the filter selects a line. Of other lines, r may have only the number. The caller calls skips.
 func (f *filter) read(line []byte) (r wire.AuditRecord, match bool, err error) {
-	if f.quick.rejects(line) || !f.hasText(line) {
+	if !f.mayMatch(line) {
 		before, err := fsm.AuditFrom(line)
 		return wire.AuditRecord{Seq: before.Seq + 1}, false, err
 	}
@@ -85,7 +100,8 @@ func (f *filter) read(line []byte) (r wire.AuditRecord, match bool, err error) {
 	case f.Outcome != "" && f.Outcome != r.Outcome:
 		return r, false, nil
 	}
-	return r, f.hasActor(&r) && f.hasAction(&r) && f.hasObject(&r), nil
+	missing := func(t term) bool { return !t.hasAction(&r) && !t.isIn(f.lowered) }
+	return r, f.hasActor(&r) && hasAction(&r, f.Action) && f.hasObject(&r) && !slices.ContainsFunc(f.terms, missing), nil
 }
 
 func (f *filter) hasActor(r *wire.AuditRecord) bool {
@@ -93,17 +109,14 @@ func (f *filter) hasActor(r *wire.AuditRecord) bool {
 		return true
 	}
 	if isRefusedLogins(r) { // its stored actor is only the node that has counted them
-		return f.Actor == "anonymous"
+		return strings.EqualFold(f.Actor, anonymous)
 	}
-	_, name, _ := strings.Cut(r.Actor, ":")
-	if r.Actor == "unix:0" {
-		name = "root"
-	}
-	return slices.Contains([]string{r.Actor, name, r.ActorName}, f.Actor)
+	return actors.IsCalled(r.Actor, f.Actor) || strings.EqualFold(r.ActorName, f.Actor)
 }
 
-func (f *filter) hasAction(r *wire.AuditRecord) bool {
-	action, detail, _ := strings.Cut(f.Action, ":")
+// hasAction reports whether a value of the parameter action selects a record.
+func hasAction(r *wire.AuditRecord, wanted string) bool {
+	action, detail, _ := strings.Cut(wanted, ":")
 	group, _, _ := strings.Cut(r.Action, ".")
 	kind, id, _ := strings.Cut(r.Object, "/")
 	if action != "" && action != r.Action && action != group {
@@ -112,10 +125,20 @@ func (f *filter) hasAction(r *wire.AuditRecord) bool {
 	return detail == "" || slices.Contains([]string{r.Change, kind, id}, detail)
 }
 
-func (f *filter) hasText(line []byte) bool {
-	if len(f.search) == 0 {
+// mayMatch applies the checks that need no decoding.
+func (f *filter) mayMatch(line []byte) bool {
+	if len(f.search)+len(f.terms)+len(f.quick) == 0 {
 		return true
 	}
+	f.lower(line)
+	has := func(text string) bool { return bytes.Contains(f.lowered, []byte(text)) }
+	missing := func(t term) bool { return !slices.ContainsFunc(t.actionFields, has) && !t.isIn(f.lowered) }
+	return !f.quick.rejects(f.lowered) && (len(f.search) == 0 || slices.ContainsFunc(f.search, has)) &&
+		!slices.ContainsFunc(f.terms, missing)
+}
+
+// lower sets f.lowered to a line in lower case.
+func (f *filter) lower(line []byte) {
 	// The hash of the line before is left out, because it can contain a short text such as "db" by chance.
 	const hashField, hashLength = `"prev":"`, 2 * sha256.Size
 	f.lowered = append(f.lowered[:0], line...)
@@ -123,7 +146,6 @@ func (f *filter) hasText(line []byte) bool {
 		f.lowered = slices.Delete(f.lowered, at, at+hashLength)
 	}
 	f.lowered = lowerInPlace(f.lowered)
-	return slices.ContainsFunc(f.search, func(term string) bool { return bytes.Contains(f.lowered, []byte(term)) })
 }
 
 // lowerInPlace is like bytes.ToLower, but may overwrite the text.
@@ -177,6 +199,9 @@ func auditTerms(ctx context.Context, v *fsm.View, search string) []string {
 		return nil
 	}
 	terms := []string{text}
+	if text == actors.RootName {
+		terms = append(terms, byRoot)
+	}
 	if p := lookup.Prefix(text); p.IsValid() {
 		for vm := range v.VMsWithin(p) {
 			terms = append(terms, `"`+strings.ToLower(vm.ID)+`"`)

@@ -4,16 +4,18 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+
+	"github.com/palisade/palisade/internal/state/actors"
 )
 
 // prefilter rejects most records that a filter does not select by their bytes, which costs a fraction of decoding them. Each element has
-// alternative texts, of which a selected record contains at least one.
+// alternative texts in lower case, of which a selected record contains at least one.
 type prefilter [][][]byte
 
 func newPrefilter(f *filter) (p prefilter) {
 	action, _, _ := strings.Cut(f.Action, ":")
 	required := [][]string{f.objects, {action}, {f.Outcome}}
-	if f.Actor != "root" && f.Actor != "anonymous" { // records have other names for these
+	if !actors.IsCalled(actors.Root, f.Actor) && !strings.EqualFold(f.Actor, anonymous) { // records have other names for these
 		required = append(required, []string{f.Actor})
 	}
 	for _, texts := range required {
@@ -22,7 +24,7 @@ func newPrefilter(f *filter) (p prefilter) {
 		}
 		alternatives := make([][]byte, len(texts))
 		for i, text := range texts {
-			alternatives[i] = []byte(text)
+			alternatives[i] = []byte(strings.ToLower(text))
 		}
 		p = append(p, alternatives)
 	}

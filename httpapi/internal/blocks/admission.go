@@ -11,6 +11,7 @@ import (
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/internal/services"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/state/syncstate"
 )
 
@@ -45,8 +46,12 @@ func (s *Resource) admit(ctx context.Context, in *admitInput) (*api.BodyOutput[a
 	if err != nil {
 		return nil, err
 	}
-	state := syncstate.ReadRun(v, in.Body.Actor, fsm.ReasonUnpaid)
-	system := callerFor(ctx, v, in.Body.Actor)
+	actor, err := actors.ResolveSystem(v, in.Body.Actor)
+	if err != nil {
+		return nil, api.RefuseField("body.actor", in.Body.Actor, "%s", err)
+	}
+	state := syncstate.ReadRun(v, actor, fsm.ReasonUnpaid)
+	system := callerFor(ctx, v, actor)
 	debtors := state.Debtors(s.Now())
 	waiting := debtors.Waiting()
 	if in.Body.Digest == "" && len(waiting) > 0 {
@@ -54,7 +59,7 @@ func (s *Resource) admit(ctx context.Context, in *admitInput) (*api.BodyOutput[a
 	}
 	switch {
 	case system.Scope == "" || len(debtors) == 0 && state.Limit.LastDigest == "" && state.Limit.Stopped == 0:
-		return nil, api.Refuse(wire.CodeNotFound, "the hourly limit has stopped no run of %q. Root on a node is unix:0; "+
+		return nil, api.Refuse(wire.CodeNotFound, "the hourly limit has stopped no run of %q; "+
 			"palisade billing syncs lists all billing systems", in.Body.Actor)
 	case len(waiting) > 0 && in.Body.Digest == waiting.Digest():
 		for i := range debtors {

@@ -10,6 +10,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/state/objects/shared"
 	"github.com/palisade/palisade/internal/util/text"
 )
@@ -57,7 +58,11 @@ func (s *Resource) liftReason(ctx context.Context, in *liftReasonInput) (*liftRe
 	if p != nil {
 		return nil, p
 	}
-	in.Actor = api.CallerOf(ctx).Named(in.Actor)
+	actor, err := actors.ResolveCaller(s.Opts.Backend.View(), api.CallerOf(ctx).Named(in.Actor))
+	if err != nil {
+		return nil, api.RefuseField("query.actor", in.Actor, "%s", err)
+	}
+	in.Actor = actor
 	l := lift{LiftReason: fsm.LiftReason{Target: t, Reason: in.Reason}, actor: in.Actor, vms: in.VMs == "true", note: in.Note}
 	if l.vms && t.Account == "" {
 		return nil, api.ProblemAt(wire.CodeInvalid, api.At("query.vms", in.VMs), "query.vms: goes with account alone")

@@ -5,12 +5,14 @@ import (
 	"context"
 	"iter"
 	"slices"
+	"strings"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/internal/lookup"
 	"github.com/palisade/palisade/httpapi/internal/receipts"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/state/bans"
 	"github.com/palisade/palisade/internal/state/retention"
 )
@@ -26,7 +28,7 @@ type ListBlocksInput struct {
 	AllVMs    bool   `query:"all_vms" doc:"true: blocks on all VMs"`
 
 	Reason string `query:"reason" maxLength:"64"`
-	Actor  string `query:"actor" maxLength:"255" doc:"Only blocks that this caller created; me stands for the caller itself" example:"me"`
+	Actor  string `query:"actor" maxLength:"255" doc:"Only blocks that this caller created, as in user:ann, ann or root; me stands for the caller itself" example:"me"`
 	wire.OfKind
 	State    string `query:"state" enum:"pending,active,lifted,ended,all" default:"active"`
 	Search   string `query:"search" maxLength:"255" doc:"Only blocks with this text in the id, target, reason, note or actor; blocks that include this address; and blocks on VMs that GET /v1/vms finds by this text"`
@@ -201,13 +203,13 @@ func (in *ListBlocksInput) candidates(v *fsm.View, target fsm.Target, after stri
 
 // matcher returns the function that applies the filters.
 func (in *ListBlocksInput) matcher(v *fsm.View, target fsm.Target, search lookup.BlockSearch) func(*fsm.Block) bool {
-	wantGone := in.Gone == "true"
+	wantGone, byName := in.Gone == "true", !strings.Contains(in.Actor, ":")
 	anyOpen := in.Bans != "" && in.State == string(fsm.BlockActive)
 	return func(b *fsm.Block) bool {
 		return (in.State == "all" || string(b.State) == in.State || anyOpen && !b.State.Over()) &&
 			in.Ban.Selects(b.IsBan()) &&
 			(in.Reason == "" || b.Reason == in.Reason) &&
-			(in.Actor == "" || b.Actor == in.Actor) &&
+			(in.Actor == "" || b.Actor == in.Actor || byName && actors.IsCalled(b.Actor, in.Actor)) &&
 			(in.Kind == "" || string(b.Kind) == in.Kind) &&
 			(target == fsm.Target{} || b.Target == target) &&
 			(in.ToVMsOf == "" || isToVMOf(v, b, in.ToVMsOf)) &&

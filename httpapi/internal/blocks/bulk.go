@@ -147,7 +147,7 @@ func (s *Resource) bulk(ctx context.Context, w http.ResponseWriter, r *http.Requ
 	earlier := s.earlierResults(ctx, view, in.Key)
 	reader := bulkReader{
 		lines: bufio.NewReaderSize(&body.text, MaxBulkLine), decode: d, caller: api.CallerOf(ctx), find: s.Finder(ctx),
-		mistakes: s.NewMistakeCheck(ctx, view),
+		view: view, mistakes: s.NewMistakeCheck(ctx, view),
 	}
 	for _, result := range earlier {
 		reader.mistakes.Repeats(result)

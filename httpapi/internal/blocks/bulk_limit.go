@@ -30,7 +30,7 @@ func (r *bulkReader) checkVMLimit(v *fsm.View, in *bulkInput, body *parts, earli
 		if hasLifts = hasLifts || lifts; !count.Matters(target) {
 			continue
 		}
-		e := r.decode.element(r.caller, line)
+		e := r.decode.element(r.caller, r.view, line)
 		if add, adds := e.op.(fsm.AddBlock); adds && e.problem == nil && api.Permit(r.caller, add, nil) == nil {
 			count.Add(add)
 		}

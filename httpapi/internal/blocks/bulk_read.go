@@ -15,6 +15,7 @@ import (
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/util/text"
 )
 
@@ -74,6 +75,7 @@ type bulkReader struct {
 	lines    *bufio.Reader
 	decode   *bulkDecoder
 	caller   *api.Caller
+	view     *fsm.View
 	find     func(id string) (*fsm.Block, error)
 	mistakes *api.MistakeCheck
 
@@ -109,7 +111,7 @@ func (r *bulkReader) decoded(yield func(element) bool) {
 		case len(line) == 0:
 			continue
 		default:
-			e = r.decode.element(r.caller, line)
+			e = r.decode.element(r.caller, r.view, line)
 		}
 		e.index, e.line, e.size = index, number, len(line)
 		if index++; !yield(e) {
@@ -169,7 +171,7 @@ func newBulkDecoder(op *huma.Operation, schemas huma.Registry) *bulkDecoder {
 }
 
 // element decodes one line.
-func (d *bulkDecoder) element(c *api.Caller, line []byte) element {
+func (d *bulkDecoder) element(c *api.Caller, v *fsm.View, line []byte) element {
 	var fields map[string]any
 	err := api.UnmarshalJSON(line, &fields)
 	if _, wrong := errors.AsType[*text.EncodingError](err); wrong {
@@ -195,7 +197,11 @@ func (d *bulkDecoder) element(c *api.Caller, line []byte) element {
 		if p := d.into(d.lift, body, &in); p != nil {
 			return element{problem: p}
 		}
-		in.Actor = c.Named(in.Actor)
+		actor, err := actors.ResolveCaller(v, c.Named(in.Actor))
+		if err != nil {
+			return element{problem: api.RefuseField("body.actor", in.Actor, "%s", err)}
+		}
+		in.Actor = actor
 		return liftElement(&in)
 	case "patch":
 		var in wire.BulkPatch

@@ -7,6 +7,7 @@ import (
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/api"
+	"github.com/palisade/palisade/internal/state/actors"
 )
 
 // BlockSearch is a text for searching blocks. It matches texts of the block itself, an address that the block's prefix or list contains,
@@ -82,7 +83,7 @@ func (q *BlockSearch) Finds(v *fsm.View, b *fsm.Block) bool {
 // blockHas reports whether a text in lower case matches the block's own texts, except its note.
 func blockHas(v *fsm.View, b *fsm.Block, text string) bool {
 	t := b.Target.Receiver()
-	for _, s := range [...]string{b.ID, t.VM, t.Account, t.List, b.SenderList(), b.Reason, b.Actor} {
+	for _, s := range [...]string{b.ID, t.VM, t.Account, t.List, b.SenderList(), b.Reason, b.Actor, actors.Name(b.Actor)} {
 		if api.ContainsFold(s, text) {
 			return true
 		}

@@ -61,7 +61,7 @@ func printContact(ctx context.Context, t console.Terminal, account string) error
 		return nil
 	}
 	for _, field := range []struct{ name, value string }{{"email", p.Email}, {"language", p.Language}} {
-		source := "from " + p.SentBy
+		source := "from " + cli.NameActors(t, p.SentBy)
 		switch {
 		case slices.Contains(p.SetByStaff, field.name):
 			source = "set by staff"

@@ -29,7 +29,7 @@ type AuditCmd struct {
 
 // AuditFlags select records.
 type AuditFlags struct {
-	Actor   string        `help:"Only records of this actor, for example ann or token:billing."`
+	Actor   string        `help:"Only records of this actor, for example ann, root or token:billing."`
 	Object  string        `help:"Only records about the object, VM, account, address or user with this id or name."`
 	Search  string        `help:"Only records with this text, or about the VM with this name or address, its blocks too."`
 	Action  string        `help:"Only records of this action (block.add, user.put:password) or of one kind of object (block)."`

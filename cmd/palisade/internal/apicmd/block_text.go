@@ -67,7 +67,7 @@ func noteText(t console.Terminal, note string) string {
 // printBlock shows one block, where it is in force and where not.
 func printBlock(t console.Terminal, b *client.Block) {
 	cli.Printf(t, "%s  %s  %s  reason %s  by %s  %s\n",
-		b.ID, cli.Cell(targetText(b)), cli.Cell(what(b)), cli.Cell(b.Reason), cli.Cell(b.Actor), cli.LocalTime(b.CreatedAt))
+		b.ID, cli.Cell(targetText(b)), cli.Cell(what(b)), cli.Cell(b.Reason), cli.NameActors(t, b.Actor), cli.LocalTime(b.CreatedAt))
 	if name := cli.AccountName(t, b.Target.Account); name != "" {
 		cli.Printf(t, "  customer: %s\n", cli.Cell(name))
 	}
@@ -121,7 +121,7 @@ func printBlock(t console.Terminal, b *client.Block) {
 		cli.Printf(t, "  ended %s, %s\n", cli.LocalTime(b.LiftedAt), why)
 	default:
 		changed, verb = b.LiftedAt, "lifted on"
-		cli.Printf(t, "  lifted by %s  %s\n", cli.Cell(b.LiftedBy), cli.LocalTime(b.LiftedAt))
+		cli.Printf(t, "  lifted by %s  %s\n", cli.NameActors(t, b.LiftedBy), cli.LocalTime(b.LiftedAt))
 	}
 	if b.UnblockNote != "" {
 		cli.Printf(t, "  unblock note: %s\n", cli.Cell(b.UnblockNote))
@@ -130,7 +130,7 @@ func printBlock(t console.Terminal, b *client.Block) {
 		cli.Printf(t, "  ends %s\n", end)
 	}
 	for _, e := range b.Exceptions {
-		cli.Printf(t, "  except %s, by %s\n", exceptionText(e), cli.Cell(e.Actor))
+		cli.Printf(t, "  except %s, by %s\n", exceptionText(e), cli.NameActors(t, e.Actor))
 	}
 	if b.OverriddenAt.After(changed) {
 		changed = b.OverriddenAt

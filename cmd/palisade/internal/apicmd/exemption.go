@@ -201,7 +201,7 @@ func printExemptionsOf(ctx context.Context, t console.Terminal, api *client.Clie
 			continue
 		}
 		shown++
-		cli.Printf(t, "  %s %s\n", label, exemptionLine(&e))
+		cli.Printf(t, "  %s %s\n", label, exemptionLine(t, &e))
 	}
 	return nil
 }

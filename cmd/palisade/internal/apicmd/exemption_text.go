@@ -41,8 +41,8 @@ func lastDay(end time.Time) string {
 }
 
 // exemptionLine describes an exemption in one line.
-func exemptionLine(e *wire.Exemption) string {
-	line := fmt.Sprintf("%s  %s %s, by %s", cli.Cell(e.ID), cli.Cell(subjectText(e)), exemptionScope(e), cli.Cell(e.Actor))
+func exemptionLine(t console.Terminal, e *wire.Exemption) string {
+	line := fmt.Sprintf("%s  %s %s, by %s", cli.Cell(e.ID), cli.Cell(subjectText(e)), exemptionScope(e), cli.NameActors(t, e.Actor))
 	if len(e.Blocks) > 0 {
 		line += "; covers " + cli.Some(e.Blocks, cli.MostNamed)
 	}

@@ -132,14 +132,14 @@ func printBlocksOfVM(t console.Terminal, e *client.Explanation) error {
 		cli.Printf(t, "SYN proxy: %s\n", proxyText(e.SynProxy))
 	}
 	for _, fact := range factsOf(t, e.Details) {
-		cli.Printf(t, "%s: %s\n", fact.Name, cli.Cell(fact.Text))
+		cli.Printf(t, "%s: %s\n", fact.Name, cli.NameActors(t, fact.Text))
 	}
 	if e.NotLifted != "" {
 		cli.Printf(t, "the VM's node may still enforce a block that is over: %s\n", cli.Cell(e.NotLifted))
 	}
 	restricted := printCauses(t, e.Restriction)
 	for i := range e.Exemptions {
-		t.Note("exempt: %s\n", exemptionLine(&e.Exemptions[i]))
+		t.Note("exempt: %s\n", exemptionLine(t, &e.Exemptions[i]))
 	}
 	var keptOut []wire.KeptOut
 	if e.Restriction != nil {

@@ -156,7 +156,7 @@ func printEvent(g *cli.Globals, e *client.Event) error {
 	if g.JSON() {
 		return cli.PrintLine(g.Stdout, e)
 	}
-	_, err := fmt.Fprintf(g.Stdout, "%s  %6d  %-15s  %s\n", cli.LocalTime(e.At), e.Index, cli.Cell(e.Type), eventText(e))
+	_, err := fmt.Fprintf(g.Stdout, "%s  %6d  %-15s  %s\n", cli.LocalTime(e.At), e.Index, cli.Cell(e.Type), cli.NameActors(g, eventText(e)))
 	return err
 }
 

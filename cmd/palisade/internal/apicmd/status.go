@@ -126,7 +126,7 @@ func printProblems(t console.Terminal, list []client.NodeProblem) {
 		if !p.Since.IsZero() {
 			since = " since " + cli.LocalTime(p.Since)
 		}
-		cli.Printf(t, "  %s  %s  %s%s\n      %s\n", p.Severity, cli.Cell(p.Node), p.Code, since, cli.Cell(p.Text))
+		cli.Printf(t, "  %s  %s  %s%s\n      %s\n", p.Severity, cli.Cell(p.Node), p.Code, since, cli.NameActors(t, p.Text))
 	}
 }
 

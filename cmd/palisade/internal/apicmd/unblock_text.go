@@ -9,6 +9,7 @@ import (
 	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/actors"
 )
 
 // unblockText says what an unblock does. The text of due follows it.
@@ -67,7 +68,7 @@ func consequences(b *client.Block) (warnings []string) {
 			targetText(b), state, other.Block, other.Reason, end))
 	}
 	if r := b.Reblock; r != nil {
-		text := fmt.Sprintf("the next sync of %s will block %s again if it is still listed", r.Actor, targetText(b))
+		text := fmt.Sprintf("the next sync of %s will block %s again if it is still listed", actors.Name(r.Actor), targetText(b))
 		if r.By == "policy" {
 			text = fmt.Sprintf("%s will %s %s again in its next incident", r.Actor, verb, targetText(b))
 		}

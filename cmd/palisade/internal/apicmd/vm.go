@@ -184,7 +184,7 @@ func printVM(t console.Terminal, v *client.VM) error {
 		cli.Printf(t, "  SYN proxy  %s\n", proxyText(v.SynProxy))
 	}
 	for _, fact := range factsOf(t, v.Details) {
-		cli.Printf(t, "  %-10s %s\n", fact.Name, cli.Cell(fact.Text))
+		cli.Printf(t, "  %-10s %s\n", fact.Name, cli.NameActors(t, fact.Text))
 	}
 	effect := restrictionText(&v.Restriction)
 	if v.State == "gone" && len(v.Blocks) > 0 {

@@ -17,6 +17,7 @@ import (
 
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/actors"
 	"github.com/palisade/palisade/internal/util/jsonescape"
 	"github.com/palisade/palisade/internal/util/when"
 )
@@ -147,7 +148,11 @@ func (g *Globals) Fail(stderr io.Writer, err error) int {
 		}
 		return code
 	}
-	fmt.Fprintln(stderr, "palisade:", Clean(when.Brief(message(err, g.Names))))
+	said := when.Brief(message(err, g.Names))
+	if IsTerminal(stderr) {
+		said = actors.InText(said)
+	}
+	fmt.Fprintln(stderr, "palisade:", Clean(said))
 	return code
 }
 

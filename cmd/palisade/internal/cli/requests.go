@@ -72,6 +72,9 @@ func (g *Globals) Upload(ctx context.Context, path string, file io.Reader, out a
 // PrintTable implements console.Terminal.
 func (g *Globals) PrintTable(head []string, rows [][]string) error {
 	g.accountNames.addTo(head, rows)
+	if g.Interactive() {
+		nameActorsIn(head, rows)
+	}
 	t := NewTableWriter(g.Stdout, head...)
 	for _, row := range rows {
 		t.Row(row...)

@@ -14,6 +14,7 @@ import (
 	"github.com/palisade/palisade/cmd/palisade/internal/cli"
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/state/actors"
 )
 
 // origin begins the part of a block's note that names the original. The block's id and its author follow.
@@ -50,7 +51,7 @@ func (m *merger) addBlocks(ctx context.Context) error {
 	}
 	for _, s := range slices.SortedFunc(maps.Keys(synced), func(a, b mergedSync) int { return strings.Compare(a.Actor, b.Actor) }) {
 		m.t.Note("left out: %s of %s for %s; run its sync against this fleet before the nodes join\n",
-			cli.Count(synced[s], "block"), cli.Cell(s.Actor), cli.Cell(s.Reason))
+			cli.Count(synced[s], "block"), cli.Cell(actors.Name(s.Actor)), cli.Cell(s.Reason))
 	}
 	for _, actor := range slices.Sorted(maps.Keys(billed)) {
 		m.t.Note("note: %s can't lift the copies of its %s for unpaid; unblock those customers yourself when they pay\n",
@@ -87,7 +88,7 @@ func hasPassed(end time.Time) bool { return !end.IsZero() && time.Until(end) < t
 func (m *merger) requestFor(b *client.Block) client.BlockRequest {
 	r := client.BlockRequest{
 		Target: b.Target, Reason: b.Reason, EndsAt: b.EndsAt, MailCustomer: b.MailCustomer, Force: m.force,
-		Note: strings.TrimSpace(fmt.Sprintf("%s %s%s by %s]", b.Note, m.origin(), b.ID, b.Actor)), PublicNote: b.PublicNote,
+		Note: strings.TrimSpace(fmt.Sprintf("%s %s%s by %s]", b.Note, m.origin(), b.ID, actors.Name(b.Actor))), PublicNote: b.PublicNote,
 	}
 	r.SetTerms(b.Terms)
 	start := time.Now()
