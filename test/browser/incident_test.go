@@ -41,6 +41,7 @@ func TestAnIncidentIsAnsweredOnItsPage(t *testing.T) {
 	b.visit("/vms/" + vm)
 	b.until("its page has the incident, and no green tick",
 		`document.querySelector('[data-active-incident=mail]') && document.querySelector('[data-look=""]')`)
+	b.findByCells("/incidents?state=open&", "[data-incident]", map[string]bool{})
 	b.visit("/incidents?state=open&kind=mail&search=guest6")
 	b.until("the list has it", `document.querySelectorAll('main [data-incident]').length === 1`)
 	b.size(360, 740, true)

@@ -59,24 +59,29 @@ export function actionText(r: AuditRecord): string {
   return translated(actions[`${r.action}:${r.change ?? ''}`] ?? actions[r.action] ?? [r.action, r.action]);
 }
 
-/** Maps each name that actionText returns to the API's parameter action. Names that differ only in their verb may select the same. */
-export function actionFilters(): Map<string, string> {
-  const filters = new Map(Object.entries(actions).map(([code, text]) => [translated(text), code]));
-  const add = (text: readonly [string, string], code: string) => filters.has(translated(text)) || filters.set(translated(text), code);
+/** A name that actionText returns, the API's parameter action for it, and whether its object is new. */
+export type ActionName = { name: string; code: string; age?: 'new' | 'old' | undefined };
+
+export function actionNames(): ActionName[] {
+  const names: ActionName[] = Object.entries(actions).map(([code, text]) => ({ name: translated(text), code }));
+  const add = (text: readonly [string, string], code: string, age?: ActionName['age']) => names.push({ name: translated(text), code, age });
   for (const [id, text] of Object.entries(requests)) add(text, `object.put:${id}`);
-  for (const text of Object.values(incidentEvents)) add(text, 'object.put:incident');
+  add(incidentEvents.open, 'object.put:incident', 'new');
+  add(incidentEvents.close, 'object.put:incident', 'old');
   for (const text of Object.values(problemEvents)) add(text, 'object.put:node_trouble');
   add(verbs.acknowledge, 'object.put:seen');
   for (const [kind, noun] of Object.entries(kinds)) {
-    for (const verb of [verbs.create, verbs.update, verbs.save]) add(verb(noun), `object.put:${kind}`);
+    add(verbs.create(noun), `object.put:${kind}`, 'new');
+    add(verbs.update(noun), `object.put:${kind}`, 'old');
+    add(verbs.save(noun), `object.put:${kind}`);
     add(verbs.delete(noun), `object.delete:${kind}`);
   }
-  return filters;
+  return names;
 }
 
 /** Returns the API's parameter action for a typed name or code. */
 export function actionFilter(typed: string): string {
-  return [...actionFilters()].find(([name]) => name.toLowerCase() === typed.toLowerCase())?.[1] ?? typed;
+  return actionNames().find(({ name }) => name.toLowerCase() === typed.toLowerCase())?.code ?? typed;
 }
 
 /** Returns the API's parameter actor for a typed name. */

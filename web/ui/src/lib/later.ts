@@ -32,6 +32,7 @@ export const later = {
   exemptions: () => import('../features/exemptions/ExemptionList.svelte'),
   addExemption: () => import('../features/exemptions/AddExemption.svelte'),
   address: () => import('../features/exemptions/AddressPanel.svelte'),
+  vmSearch: () => import('../components/vms/VMSearch.svelte'),
   bulkLift: () => import('../components/unblock/BulkLift.svelte'),
   allowances: () => import('../components/accounts/Allowances.svelte'),
   successor: () => import('../components/vms/Successor.svelte'),

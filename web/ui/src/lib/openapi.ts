@@ -540,6 +540,7 @@ export interface components {
             /** @enum {string} */
             state: "active" | "suspended" | "ended";
             vm?: string;
+            vm_name?: string;
         };
         BillingSync: {
             actor: string;

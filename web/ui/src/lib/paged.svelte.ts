@@ -4,13 +4,16 @@ import { ApiError, get } from './api';
 import { onChange } from './live.svelte';
 import type { ListGap, Page } from './types';
 
-type Query = Record<string, string | number | boolean | undefined>;
+export type Query = Record<string, string | number | boolean | undefined>;
 
 /** Returns the id or name that distinguishes an object from others of its kind. */
 function keyOf(x: unknown): unknown {
   const o = x as { id?: string; name?: string; seq?: number; block?: { id: string }; what?: string; prefix?: string; vm?: string; why?: string };
   return o.id ?? o.seq ?? o.name ?? (o.block ? o.block.id + o.what : `${o.vm ?? o.prefix} ${o.why ?? ''}`);
 }
+
+/** What a table needs of a list. */
+export type Listed<T> = Pick<Paged<T>, 'items' | 'total' | 'next' | 'loaded' | 'busy' | 'error' | 'incomplete' | 'listGaps' | 'more'>;
 
 /** A list that is read page by page. It must be created while a component is initialized, and ends with the component. */
 export class Paged<T> {
@@ -35,8 +38,8 @@ export class Paged<T> {
   }, 2_000); // a node reads, and a page draws, up to a thousand rows
 
   /** since returns a number that grows with each change of the listed objects. */
-  constructor(private readonly path: string, private readonly size: number, since: () => number,
-    private readonly key: (item: T) => unknown = keyOf) {
+  constructor(readonly path: string, readonly size: number, readonly since: () => number,
+    readonly key: (item: T) => unknown = keyOf) {
     onChange(since, () => this.soon());
     $effect(() => () => {
       this.again.stop();

@@ -24,8 +24,8 @@ export function parts(text: string): Part[] {
 /** Matches a duration as Go prints it, and quoted text, so that a duration in it is skipped. */
 const goDuration = /"[^"]*"|\b(?:\d+h)?\d+m0s\b/g;
 
-/** Joins the lines of a text, and writes its durations as people do. */
-export const readable = (text: string): string => text.trim().replace(/\s*[\n\t]\s*/g, ' ').replace(goDuration, briefDuration);
+/** Joins the lines of a text, and writes its durations and root as people do. */
+export const readable = (text: string): string => text.trim().replace(/\s*[\n\t]\s*/g, ' ').replace(goDuration, briefDuration).replace(/\bunix:0\b/g, 'root');
 
 /** Returns the text with local times, for places that can't contain HTML elements. */
 export function plain(text: string): string {

@@ -5,6 +5,7 @@
   import Loading from '../components/common/Loading.svelte';
   import More from '../components/tables/More.svelte';
   import Name from '../components/common/Name.svelte';
+  import Partly from '../components/tables/Partly.svelte';
   import Problem from '../components/common/Problem.svelte';
   import Restriction from '../components/blocks/Restriction.svelte';
   import SaveCSV from '../components/tables/SaveCSV.svelte';
@@ -14,10 +15,12 @@
   import { language, t } from '../lib/i18n.svelte';
   import { Paged } from '../lib/paged.svelte';
   import { href, router } from '../lib/router.svelte';
-  import { fleet, readAllPages } from '../lib/state.svelte';
+  import { accountCells } from '../lib/rowCells';
+  import { Searched } from '../lib/searched.svelte';
+  import { fleet } from '../lib/state.svelte';
   import { labelled, num, oneLine } from '../lib/text';
   import type { Account } from '../lib/types';
-  const list = new Paged<Account>('/v1/accounts', 100, () => fleet.rev.vms + fleet.rev.blocks + profiles.revision);
+  const list = new Searched(new Paged<Account>('/v1/accounts', 100, () => fleet.rev.vms + fleet.rev.blocks + profiles.revision), accountCells);
   const search = $derived(router.query.get('search') ?? '');
   const blocked = $derived(router.query.get('blocked') ?? '');
   const sort = $derived(router.query.get('sort') ?? 'id');
@@ -33,7 +36,7 @@
 <div class="page">
   <div class="title">
     <h1>{t().nav.accounts} {#if list.total !== undefined}<span class="badge num">{num(list.total, language.lang)}</span>{/if}</h1>
-    <SaveCSV name="accounts" read={() => readAllPages<Account>('/v1/accounts', query)} columns={ofAccounts} />
+    <SaveCSV name="accounts" read={() => list.all(query)} columns={ofAccounts} />
   </div>
   <Filters names={['blocked', 'sort']}>
     {#snippet field()}
@@ -71,6 +74,7 @@
   {:else if !list.error}
     <section class="panel"><Empty icon="user" title={search || blocked ? t().search.none : t().accounts.empty}>{search || blocked ? '' : t().accounts.emptyMore}</Empty></section>
   {/if}
+  <Partly {list} />
 </div>
 
 <style>

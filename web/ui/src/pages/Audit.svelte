@@ -7,11 +7,13 @@
   import More from '../components/tables/More.svelte';
   import Name from '../components/common/Name.svelte';
   import Problem from '../components/common/Problem.svelte';
+  import SearchField from '../components/tables/SearchField.svelte';
   import TargetName from '../components/blocks/TargetName.svelte';
   import Time from '../components/common/Time.svelte';
   import AuditSubject from '../features/exemptions/AuditSubject.svelte';
   import { get } from '../lib/api';
-  import { actionFilter, actionFilters, actionText, actorFilter, exportQuery, outcomeFilter, refusedLogins, subjectOf } from '../lib/audit';
+  import { actionFilter, actionText, actorFilter, exportQuery, outcomeFilter, refusedLogins, subjectOf } from '../lib/audit';
+  import { termsOf } from '../lib/auditSearch';
   import { findsBans } from '../lib/bans';
   import { diff } from '../lib/diff';
   import { language, t } from '../lib/i18n.svelte';
@@ -21,11 +23,14 @@
   import { fleet } from '../lib/state.svelte';
   import { num, oneLine, visible } from '../lib/text';
   import type { AuditCheck, AuditRecord } from '../lib/types';
-  import { labels, success, translated } from '../texts/audit';
+  import { labels, origins, success, translated } from '../texts/audit';
   const q = $derived(router.query);
+  /** These filters have no fields. Links set them, such as that of an actor in the table. */
+  const linked = $derived((['actor', 'action', 'object', 'outcome'] as const).filter((f) => q.get(f)));
   const searchesBans = $derived(findsBans(q.get('search') ?? '') || !!q.get('object') || !!q.get('actor'));
-  const withBans = $derived(searchesBans || q.has('bans'));
-  const fields = ['action', 'actor', 'object', 'outcome'] as const;
+  const chosenOrigin = $derived(Object.keys(origins).find((o) => o === q.get('origin')) ?? '');
+  const origin = $derived(chosenOrigin || (q.has('bans') ? 'bans' : linked.length ? 'all' : 'people'));
+  const withBans = $derived(searchesBans || origin === 'bans');
   const days = ['since', 'until'] as const;
   const typed = (name: string) => q.get(name) ?? '';
   /** Returns when a day of a date field begins in the user's zone, or a later day. */
@@ -34,12 +39,13 @@
     return year >= 1970 && year < 2100 ? (new Date(year, month - 1, date + daysLater).toJSON() ?? '') : '';
   }
   const filters = $derived({
-    search: typed('search'), actor: actorFilter(typed('actor')), object: typed('object'), action: actionFilter(typed('action')), outcome: outcomeFilter(typed('outcome')),
+    terms: termsOf(typed('search')), actor: actorFilter(typed('actor')), object: typed('object'), action: actionFilter(typed('action')), outcome: outcomeFilter(typed('outcome')),
     since: startOf(typed('since')), until: startOf(typed('until'), 1),
   });
-  const query = $derived({ ...filters, ban: withBans ? undefined : false, order: q.get('order') ?? 'newest' });
-  const exported = $derived(exportQuery(filters, withBans));
-  const hints = $derived({ ...t().audit.hints, actor: translated(labels.actorHint), object: translated(labels.objectHint) });
+  const only = $derived(origin === 'people' || origin === 'system' ? origin : '');
+  const query = $derived({ ...filters, origin: only, ban: withBans ? undefined : false, order: q.get('order') ?? 'newest' });
+  // The export of a period has all records, so that its chain can be verified, unless the user has chosen whose.
+  const exported = $derived(exportQuery({ ...filters, origin: chosenOrigin || filters.terms ? only : '' }, withBans));
   const list = new Paged<AuditRecord>('/v1/audit', 100, () => 0);
   let outdated = $state(false);
   let readIndex = fleet.status?.index;
@@ -55,6 +61,8 @@
     const timer = setInterval(() => !document.hidden && fleet.status?.index !== readIndex && refresh(), 30_000);
     return () => clearInterval(timer);
   });
+  const actorName = (actor: string) => (actor === 'unix:0' ? 'root' : actor);
+  const newest = $derived(query.order === 'newest');
   let open = $state(0);
   let check = $state.raw<AuditCheck | null>(null);
   let checking = $state(false);
@@ -87,39 +95,38 @@
       <strong>{check.ok ? t().audit.ok(num(check.records, language.lang)) : t().audit.broken}</strong> {#if check.problem}<bdi>{visible(check.problem, 400)}</bdi>{/if}
       <div class="small">{t().audit.range(check.first, check.last, visible(check.node, 40))} <span class="mono">{check.head.slice(0, 24)}…</span>{#if check.gaps?.length}{' '}<span class="warn">{t().audit.gaps(check.gaps.length)}</span>{/if}</div></div></div>
   {/if}
-  <Filters names={[...fields, ...days, 'order', 'bans']}>
-    {#snippet field()}
-      <label><span class="sr">{t().audit.search}</span><input type="search" placeholder={t().audit.search} value={q.get('search') ?? ''} maxlength="255" onchange={(e) => router.filter({ search: e.currentTarget.value.trim() })} /></label>
-    {/snippet}
-    {#each fields as f (f)}<label class="f"><span class="sr">{t().audit.columns[f]}</span><input type="search" placeholder={t().audit.columns[f]} title={hints[f]} list={f === 'action' ? 'audit-actions' : undefined} value={q.get(f) ?? ''} maxlength="255" onchange={(e) => router.filter({ [f]: e.currentTarget.value.trim() })} /></label>{/each}
-    <datalist id="audit-actions">{#each actionFilters().keys() as name (name)}<option value={name}></option>{/each}</datalist>
+  <Filters names={['origin', ...days, ...linked]}>
+    {#snippet field()}<SearchField label={translated(labels.search)} />{/snippet}
+    <label class="origin"><span class="sr">{translated(labels.origin)}</span>
+      <select name="origin" value={origin} onchange={(e) => router.filter({ origin: e.currentTarget.value })}>
+        {#each Object.entries(origins) as [value, text] (value)}<option {value}>{translated(text)}</option>{/each}
+      </select>
+    </label>
     {#each days as day (day)}
       <label class="day">{translated(labels[day])}<input type="date" name={day} max="2099-12-31" value={typed(day)} onchange={(e) => router.filter({ [day]: e.currentTarget.value })} /></label>
     {/each}
-    <label><span class="sr">{t().audit.order}</span><select value={query.order} onchange={(e) => router.filter({ order: e.currentTarget.value })}><option value="newest">{t().audit.newest}</option><option value="oldest">{t().audit.oldest}</option></select></label>
-    <label class="check">
-      <input type="checkbox" checked={withBans} disabled={searchesBans} onchange={() => router.filter({ bans: withBans ? '' : 'true' })} />
-      {t().bans.include}
-    </label>
+    {#each linked as f (f)}
+      <button type="button" class="btn" onclick={() => router.filter({ [f]: '' })}>{t().audit.columns[f]}: <Name text={actorName(typed(f))} max={30} /> <Icon name="x" /></button>
+    {/each}
   </Filters>
   {#if list.error}<Problem error={list.error} again={() => void list.load(query)} />{/if}
   {#if !list.loaded}<Loading />
   {:else if list.items.length}
     <section class="panel">
       <div class="scroll"><table class="cards">
-        <thead><tr><th class="right">№</th><th>{t().audit.time}</th><th>{t().audit.columns.actor}</th><th>{t().audit.columns.action}</th><th>{t().audit.columns.object}</th><th>{t().audit.columns.outcome}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
+        <thead><tr><th class="right">№</th><th aria-sort={newest ? 'descending' : 'ascending'}><button type="button" class="sort" title={newest ? t().audit.oldest : t().audit.newest} onclick={() => router.filter({ order: newest ? 'oldest' : '' })}>{t().audit.time}<Icon name={newest ? 'down' : 'up'} /></button></th><th>{t().audit.columns.actor}</th><th>{t().audit.columns.action}</th><th>{t().audit.columns.object}</th><th>{t().audit.columns.outcome}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
         <tbody>{#each list.items as r (r.seq)}
           {@const { target, name, text } = subjectOf(r)}
           {@const logins = refusedLogins(r)}
           {@const from = logins?.addresses ?? r.from}
           <tr class:muted={!logins && r.actor?.startsWith('node:')}>
-            <td data-label="№" class="right num">{r.seq}</td><td data-label={t().audit.time}><Time at={r.time} /></td>
+            <td data-label="№" class="right num nowrap">{r.seq}</td><td data-label={t().audit.time}><Time at={r.time} /></td>
             <td data-label={t().audit.columns.actor}>
               <span>
                 {#if r.actor_name}<strong><Name text={r.actor_name} max={40} /></strong>{/if}
-                {#if logins}{translated(labels.anonymous)}{:else}<Name text={r.actor || '–'} max={30} />{/if}
-                {#if from}<span class="small muted"><Name text={from} max={40} /></span>{/if}
-                {#if r.node && r.actor !== `node:${r.node}`}<span class="small muted">· <Name text={r.node} max={30} /></span>{/if}
+                {#if logins}{translated(labels.anonymous)}{:else if r.actor}<a href="/audit?actor={encodeURIComponent(r.actor)}"><Name text={actorName(r.actor)} max={30} /></a>{:else}–{/if}
+                {#if from}<span class="small muted part"><Name text={from} max={40} /></span>{/if}
+                {#if r.node && r.actor !== `node:${r.node}`}<span class="small muted part">· <Name text={r.node} max={30} /></span>{/if}
               </span>
             </td>
             <td data-label={t().audit.columns.action}><span>{visible(actionText(r), 80)}</span></td>
@@ -148,12 +155,17 @@
       <More {list} />
     </section>
   {:else if list.next}<section class="panel"><More {list} /></section>
-  {:else if !list.error}<section class="panel"><Empty icon="audit" title={t().audit.none} /></section>{/if}
+  {:else if !list.error}<section class="panel"><Empty icon="audit" title={t().audit.none}>
+    {#if only}<button type="button" class="btn" onclick={() => router.filter({ origin: 'all' })}>{translated(labels.searchAll)}</button>{/if}
+  </Empty></section>{/if}
 </div>
 
 <style>
-  .f { flex: 1 1 140px; }
-  .day { display: flex; align-items: center; gap: 6px; min-width: 0; }
+  .sort { border: 0; background: none; padding: 0; font: inherit; color: inherit; cursor: pointer; }
+  .part { display: inline-block; }
+  .origin select[name] { max-width: none; }
+  @media (max-width: 640px) { .origin, .day { grid-column: 1 / -1; } }
+  .day { display: flex; align-items: center; gap: 6px; min-width: 0; white-space: nowrap; }
   .day input { min-width: 0; }
   pre { white-space: pre-wrap; overflow-wrap: anywhere; }
   del { color: var(--bad); }

@@ -10,6 +10,7 @@
   import Loading from '../components/common/Loading.svelte';
   import More from '../components/tables/More.svelte';
   import Name from '../components/common/Name.svelte';
+  import Partly from '../components/tables/Partly.svelte';
   import Problem from '../components/common/Problem.svelte';
   import SaveCSV from '../components/tables/SaveCSV.svelte';
   import Later from '../components/common/Later.svelte';
@@ -27,6 +28,8 @@
   import { watchRenewals } from '../lib/renewals';
   import { directionOf, does, isAutomatic, typeOf } from '../lib/restriction';
   import { href, router } from '../lib/router.svelte';
+  import { blockCells } from '../lib/rowCells';
+  import { Searched } from '../lib/searched.svelte';
   import { fleet, readAllPages } from '../lib/state.svelte';
   import { looksLikePrefix, num, oneLine } from '../lib/text';
   import { kinds, type Block, type Due } from '../lib/types';
@@ -42,7 +45,7 @@
   const onlyBans = $derived(tab === 'bans');
   const ban = $derived(onlyBans || (findsBans(search) ? undefined : false));
   const changes = () => (tab === 'schedule' ? 0 : fleet.rev.blocks + (ban === false ? 0 : fleet.rev.bans));
-  const list = new Paged<Block>('/v1/blocks', 100, changes);
+  const list = new Searched(new Paged<Block>('/v1/blocks', 100, changes), (b) => blockCells(b, renews(b)));
   const shown = new Gradual(() => list.items, (b) => b.id);
   const query = $derived({
     ban,
@@ -74,7 +77,7 @@
   async function chooseAll() {
     if (all) return chosen.clear();
     try {
-      unlisted = list.next ? await readAllPages<Block>('/v1/blocks', query) : [];
+      unlisted = list.next ? await list.all(query) : [];
       for (const b of [...unlisted, ...open]) if (!isOver(b)) chosen.add(b.id);
     } catch (e) {
       ui.fail(e);
@@ -88,7 +91,7 @@
     <h1>{tab === 'schedule' ? t().due.title : onlyBans ? t().nav.bans : t().nav.blacklist}</h1>
     {#if !tab && fleet.sees('viewer')}<a class="btn" href="/blacklist/schedule"><Icon name="clock" />{t().due.title}</a>{/if}
     {#if tab === 'schedule'}<SaveCSV name="schedule" read={() => readAllPages<Due>('/v1/schedule', { ban: false })} columns={ofSchedule} />
-    {:else}<SaveCSV name={tab || 'blocks'} read={() => readAllPages<Block>('/v1/blocks', query)} columns={ofBlocks} />{/if}
+    {:else}<SaveCSV name={tab || 'blocks'} read={() => list.all(query)} columns={ofBlocks} />{/if}
     {#if fleet.sees('viewer')}<a class="btn" href="/explain"><Icon name="route" />{t().explain.open}</a>{/if}
   </div>
   {#if tab === 'schedule'}
@@ -173,6 +176,7 @@
           <More {list} />
         {/if}
       </section>
+      <Partly {list} />
     {/if}
   {/if}
 </div>

@@ -1,6 +1,5 @@
 <script lang="ts">
   // All incidents that the fleet keeps, at most 1,000. The page has them all, so that filters answer at once.
-  import { accountName } from '../lib/accountNames.svelte';
   import Empty from '../components/tables/Empty.svelte';
   import Filters from '../components/tables/Filters.svelte';
   import IncidentRows from '../components/incidents/IncidentRows.svelte';
@@ -18,22 +17,23 @@
   import { later } from '../lib/later';
   import { Live } from '../lib/live.svelte';
   import { router } from '../lib/router.svelte';
+  import { incidentCells } from '../lib/rowCells';
   import { fleet } from '../lib/state.svelte';
   import { num, visible } from '../lib/text';
+  import { rowsWith } from '../lib/words';
   const live = new Live((signal) => get<Incidents>('/v1/incidents', { limit: 1000 }, { signal }), { since: () => fleet.rev.objects + fleet.rev.blocks });
   const q = $derived(router.query);
   const state = $derived(q.get('state') ?? '');
   const kind = $derived(q.get('kind') ?? '');
   const node = $derived(q.get('node') ?? '');
-  const search = $derived((q.get('search') ?? '').trim().toLowerCase());
+  const search = $derived((q.get('search') ?? '').trim());
   const groups: Record<string, string[]> = { attacks: allAttacks, abuses, quotas, reported };
   function fits(i: Incident): boolean {
     return (
-      (!state || (state === 'open') === !i.ended) && (!kind || (groups[kind] ?? [kind]).includes(i.kind)) && (!node || i.node === node) &&
-      (!search || [i.id, i.vm, i.name, i.owner ?? '', accountName(i.owner ?? '')].some((x) => x.toLowerCase().includes(search)))
+      (!state || (state === 'open') === !i.ended) && (!kind || (groups[kind] ?? [kind]).includes(i.kind)) && (!node || i.node === node)
     );
   }
-  const items = $derived((live.value?.items ?? []).filter(fits));
+  const items = $derived(rowsWith(search, (live.value?.items ?? []).filter(fits), incidentCells));
   const shown = new Gradual(() => items, (i) => i.id);
   const filtered = $derived(!!(state || kind || node || search));
 </script>

@@ -10,21 +10,24 @@
   import Name from '../components/common/Name.svelte';
   import Problem from '../components/common/Problem.svelte';
   import Routers from '../components/nodes/Routers.svelte';
+  import SearchField from '../components/tables/SearchField.svelte';
   import Time from '../components/common/Time.svelte';
   import UpToDate from '../components/nodes/UpToDate.svelte';
   import { get, path, send } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
-  import { href } from '../lib/router.svelte';
+  import { href, router } from '../lib/router.svelte';
+  import { nodeCells } from '../lib/rowCells';
   import { fleet, readPages } from '../lib/state.svelte';
   import { num } from '../lib/text';
   import type { Fleet, JoinToken as Join } from '../lib/types';
   import { ui } from '../lib/ui.svelte';
   import { who } from '../lib/who';
+  import { rowsWith } from '../lib/words';
   let adding = $state(false);
   let joins = $state.raw<Join[]>([]);
   let ca = $state.raw<Fleet | null>(null);
   let error = $state.raw<unknown>(null);
-  let search = $state('');
+  const search = $derived(router.query.get('search') ?? '');
   let limit = $state(100);
   $effect(() => {
     void fleet.rev.access;
@@ -33,8 +36,7 @@
     Promise.all([readPages<Join>('/v1/join-tokens', {}, 200), get<Fleet>('/v1/ca')]).then(([j, c]) => { joins = j.items; ca = c; error = null; }, (e) => (error = e));
   });
   const shown = $derived.by(() => {
-    const q = search.trim().toLowerCase();
-    return fleet.nodes.filter((n) => !q || [n.id, n.name, n.zone ?? '', n.role, n.state ?? '', ...n.addresses].some((x) => x.toLowerCase().includes(q))).sort((a, b) => Number(a.healthy) - Number(b.healthy) || Number(b.leader) - Number(a.leader) || Number(b.voter) - Number(a.voter) || a.id.localeCompare(b.id));
+    return [...rowsWith(search, fleet.nodes, nodeCells)].sort((a, b) => Number(a.healthy) - Number(b.healthy) || Number(b.leader) - Number(a.leader) || Number(b.voter) - Number(a.voter) || a.id.localeCompare(b.id));
   });
   const soonEnds = (at: string) => Date.parse(at) - Date.now() < 20 * 86_400_000;
   async function drop(j: Join) {
@@ -50,7 +52,7 @@
 
 <div class="page">
   <div class="title"><h1>{t().nav.nodes} <span class="badge num">{fleet.members.length}</span></h1>
-    {#if fleet.nodes.length > 12}<input type="search" class="find" aria-label={t().nodes.search} placeholder={t().nodes.search} bind:value={search} />{/if}
+    {#if fleet.nodes.length > 12 || search}<div class="find"><SearchField label={t().nodes.search} /></div>{/if}
     <Do look="main" scope="admin" onclick={() => (adding = true)}><Icon name="plus" />{t().nodes.add}</Do></div>
   <ProblemList />
   <UpgradeNote />

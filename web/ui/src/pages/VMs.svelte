@@ -7,6 +7,7 @@
   import Filters from '../components/tables/Filters.svelte';
   import Icon from '../components/common/Icon.svelte';
   import IncidentBadge from '../components/incidents/IncidentBadge.svelte';
+  import Later from '../components/common/Later.svelte';
   import Loading from '../components/common/Loading.svelte';
   import Name from '../components/common/Name.svelte';
   import Problem from '../components/common/Problem.svelte';
@@ -17,14 +18,19 @@
   import type { Choice } from '../lib/choices';
   import { ofVMs } from '../lib/columns';
   import { language, t } from '../lib/i18n.svelte';
+  import { later } from '../lib/later';
   import { Paged } from '../lib/paged.svelte';
   import { href, router } from '../lib/router.svelte';
+  import type { Searched } from '../lib/searched.svelte';
   import { fleet, readAllPages } from '../lib/state.svelte';
   import { num, short, visible, vmTitle } from '../lib/text';
   import type { VM, VMState } from '../lib/types';
   import { ui } from '../lib/ui.svelte';
 
-  const list = new Paged<VM>('/v1/vms', 200, () => fleet.rev.vms + fleet.rev.blocks);
+  const found = new Paged<VM>('/v1/vms', 200, () => fleet.rev.vms + fleet.rev.blocks);
+  let searched = $state.raw<Searched<VM>>();
+  const list = $derived(searched ?? found);
+  const readAll = () => searched?.all(query) ?? readAllPages<VM>('/v1/vms', query);
   /** The selected VMs, also those that the present filters hide. */
   const chosen = new SvelteMap<string, Choice>();
   function tick(v: VM) {
@@ -35,7 +41,7 @@
   async function tickAll() {
     const every = all;
     try {
-      for (const v of list.next ? await readAllPages<VM>('/v1/vms', query) : list.items) if (chosen.has(v.id) === every) tick(v);
+      for (const v of list.next ? await readAll() : list.items) if (chosen.has(v.id) === every) tick(v);
     } catch (e) {
       ui.fail(e);
     }
@@ -59,7 +65,7 @@
   const sorts = ['name', 'state', 'node', 'owner', 'holds'] as const;
 
   $effect(() => {
-    void list.load(query);
+    void found.load(query);
     const y = (history.state as { rows?: number } | null)?.rows ?? 0; // the last scroll position, if the user comes back to this page
     top = y;
     if (box) box.scrollTop = y;
@@ -124,7 +130,7 @@
 
 <div class="page">
   <div class="title"><h1>{t().nav.vms} {#if list.total !== undefined}<span class="badge num">{num(list.total, language.lang)}</span>{/if}</h1>
-    <SaveCSV name="vms" read={() => readAllPages<VM>('/v1/vms', query)} columns={ofVMs} /></div>
+    <SaveCSV name="vms" read={readAll} columns={ofVMs} /></div>
   <Filters names={['node', 'state', 'blocked', 'owner']}>
     {#snippet field()}
       <label><span class="sr">{t().vms.search}</span><input type="search" bind:value={search} oninput={typed} placeholder={t().vms.search} maxlength="255" spellcheck="false" /></label>
@@ -186,6 +192,7 @@
     </div>
     <p class="small muted" role="status">{t().common.shown(num(list.items.length, language.lang), list.total === undefined ? '' : num(list.total, language.lang))}</p>
   {/if}
+  {#if asked}<Later load={later.vmSearch} {found} {query} use={(s?: Searched<VM>) => (searched = s)} />{/if}
 </div>
 
 <style>

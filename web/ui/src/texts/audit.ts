@@ -14,11 +14,17 @@ export const labels = {
   until: ['Until', 'По'],
   exportAll: ['Export all', 'Выгрузить всё'],
   exportFiltered: ['Export these records', 'Выгрузить эти записи'],
-  actorHint: ['For example ann, token:billing, root', 'Например ann, token:billing, root'],
-  objectHint: [
-    'Name or id of a VM, account, user, block, list …',
-    'Имя или идентификатор машины, клиента, пользователя, блокировки, списка …',
-  ],
+  search: ['Person, action, VM, account or address', 'Человек, действие, машина, клиент или адрес'],
+  origin: ['Records', 'Записи'],
+  searchAll: ['Search all records', 'Искать во всех записях'],
+} satisfies Record<string, Text>;
+
+/** Whose records the table shows. */
+export const origins = {
+  people: ['People and API tokens', 'Люди и токены API'],
+  system: ['Palisade itself', 'Сам Palisade'],
+  all: ['All records', 'Все записи'],
+  bans: ['All, with bans', 'Все, с банами'],
 } satisfies Record<string, Text>;
 
 export const verbs = {

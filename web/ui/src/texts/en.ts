@@ -346,7 +346,7 @@ export const en = {
     run: 'Install the package on the new machine, then run as root:', command: 'Command', once: 'It is shown once and expires', waiting: 'Waiting for the node …', joined: (n: string) => `${n} has joined.`,
   },
   audit: {
-    search: 'Name, address, account, text', columns: { actor: 'Actor', action: 'Action', object: 'Object', outcome: 'Result' }, hints: { actor: 'For example user:ann, token:billing, unix:0', action: 'For example block.add', object: 'Id of a block, VM, list …', outcome: 'done, or the code of a refusal' },
+    columns: { actor: 'Actor', action: 'Action', object: 'Object', outcome: 'Result' },
     time: 'Time', order: 'Order', newest: 'Newest first', oldest: 'Oldest first', details: 'Details of', asked: 'Request', none: 'No matching records', showNew: 'Show new records', verify: 'Verify integrity', checking: 'Checking …',
     ok: (n: string) => `The audit log is intact: ${n} records verified.`, broken: 'The integrity check failed.', range: (a: number, b: number, node: string) => `Records ${a} to ${b} on ${node}, head`, gaps: (n: number) => `${n} ${plural(n, 'gap', 'gaps')}`,
   },
@@ -378,7 +378,7 @@ export const en = {
     which: 'Choose a VM or an address.', added: 'Protection added.', remove: (x: string) => `End the protection of ${x}?`, removeAsk: 'It can be blocked again. Blocks that cover it take effect at once.',
   },
   bans: {
-    search: 'Address, network or jail', empty: 'No bans', nothingElse: 'Only bans are active', include: 'With bans',
+    search: 'Address, network or jail', empty: 'No bans', nothingElse: 'Only bans are active',
     emptyMore: 'Addresses that a program such as fail2ban bans are listed here. CrowdSec’s are under Lists.',
   },
   accounts: {

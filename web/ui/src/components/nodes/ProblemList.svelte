@@ -5,13 +5,15 @@
   import { groupProblems, type NodeProblem } from '../../lib/problems';
   import { fleet } from '../../lib/state.svelte';
   import ProblemLine from './ProblemLine.svelte';
-  const { code, node, view }: { code?: string; node?: string; view?: string } = $props();
+  /** reword adapts the text of a problem to the page. */
+  const { code, node, view, reword }: { code?: string; node?: string; view?: string; reword?: (text: string) => string } = $props();
   function selected(p: NodeProblem): boolean {
     if (code) return p.code === code;
     if (node) return p.node === node && !describe(p.code).fleet;
     return !view || describe(p.code).view === view;
   }
-  const groups = $derived(groupProblems((fleet.status?.problems ?? []).filter(selected)));
+  const problems = $derived((fleet.status?.problems ?? []).filter(selected));
+  const groups = $derived(groupProblems(reword ? problems.map((p) => ({ ...p, text: reword(p.text) })) : problems));
 </script>
 
 {#if groups.length}

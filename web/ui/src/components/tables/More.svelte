@@ -1,9 +1,9 @@
 <script lang="ts" generics="T">
   // Says how much of a list is shown, with a button that loads more. A page of a history can be empty before its end.
   import { language, t } from '../../lib/i18n.svelte';
-  import type { Paged } from '../../lib/paged.svelte';
+  import type { Listed } from '../../lib/paged.svelte';
   import { num } from '../../lib/text';
-  let { list }: { list: Paged<T> } = $props();
+  let { list }: { list: Listed<T> } = $props();
 </script>
 
 {#if list.items.length}

@@ -12,6 +12,7 @@
   import { local } from '../../lib/time';
   import type { AppLine, AppLines, AppStatus } from '../../lib/types';
   import { ui } from '../../lib/ui.svelte';
+  import { rowsWith } from '../../lib/words';
   import { en } from './en';
   let { app }: { app: AppStatus } = $props();
   const page = 1000;
@@ -19,7 +20,7 @@
   const maxLines = 20_000;
   const texts = $derived(own(en));
   let typed = $state('');
-  const search = $derived(typed.trim().toLowerCase());
+  const search = $derived(typed.trim());
 
   async function read(count: number, signal?: AbortSignal): Promise<AppLine[]> {
     let all: AppLine[] = [];
@@ -35,7 +36,7 @@
     since: () => fleet.rev.objects,
     get everyMs() { return search ? 15_000 : 3_000; },
   });
-  const lines = $derived((live.value ?? []).filter((l) => l.text.toLowerCase().includes(search)).slice(-page));
+  const lines = $derived(rowsWith(search, live.value ?? [], (l) => [hostOf(l), l.text]).slice(-page));
   const hosts = $derived(new Map(app.places.map((p) => [p.id, p.host_name || p.host])));
   const hostOf = (l: AppLine) => visible(hosts.get(l.place) ?? l.place, 24);
   /** Keeps tabs, which indent stack traces. */

@@ -1,6 +1,7 @@
 <script lang="ts">
   // What billing systems have reported: their syncs, their services and the conflicts among these, and the limit on their blocks.
   import More from '../../components/tables/More.svelte';
+  import Partly from '../../components/tables/Partly.svelte';
   import Problem from '../../components/common/Problem.svelte';
   import ProblemList from '../../components/nodes/ProblemList.svelte';
   import SaveCA from '../../components/access/SaveCA.svelte';
@@ -8,19 +9,21 @@
   import { Live } from '../../lib/live.svelte';
   import { Paged } from '../../lib/paged.svelte';
   import { router } from '../../lib/router.svelte';
+  import { Searched } from '../../lib/searched.svelte';
   import { fleet, readAllPages } from '../../lib/state.svelte';
   import type { BillingService } from '../../lib/types';
   import { Resource } from '../settings/resource';
   import SectionForm from '../settings/SectionForm.svelte';
   import type { Section } from '../settings/sections';
-  import { conflictMatches, isConflict, serviceKey } from './service';
+  import { withButtons } from './buttons';
+  import { conflictMatches, isConflict, serviceCells, serviceKey } from './service';
   import ServiceTable from './ServiceTable.svelte';
   import Syncs from './Syncs.svelte';
   import { billingTexts } from './texts';
   const texts = $derived(billingTexts());
   const pageSize = 25;
   const since = () => fleet.rev.objects;
-  const services = new Paged<BillingService>('/v1/billing/services', pageSize, since, serviceKey);
+  const services = new Searched(new Paged<BillingService>('/v1/billing/services', pageSize, since, serviceKey), serviceCells);
   const search = $derived(router.query.get('search')?.trim() ?? '');
   $effect(() => void services.load({ search }));
 
@@ -47,7 +50,7 @@
 
 <div class="page">
   <div class="title"><h1>{texts.title}</h1></div>
-  <ProblemList view="/billing" />
+  <ProblemList view="/billing" reword={withButtons} />
   <Syncs onchange={reload} />
   <SaveCA />
   {#if conflicts.error}<Problem error={conflicts.error} again={reload} />{/if}
@@ -72,4 +75,5 @@
       <More list={services} />
     {:else if services.loaded && !services.error}<p class="body muted">{texts.noServices}</p>{/if}
   </section>
+  <Partly list={services} />
 </div>

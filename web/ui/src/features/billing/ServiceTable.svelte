@@ -12,7 +12,7 @@
   import { ui } from '../../lib/ui.svelte';
   import { who } from '../../lib/who';
   import { ownerTexts } from '../owners/texts';
-  import { isConflict, serviceKey } from './service';
+  import { isConflict, otherName, serviceKey, vmOf } from './service';
   import { billingTexts } from './texts';
   let { items, advise = false, onchange }: { items: BillingService[]; advise?: boolean; onchange: () => void } = $props();
   const texts = $derived(billingTexts());
@@ -45,8 +45,11 @@
           >
           <td data-label={t().blocks.state} class="nowrap">{ownerTexts().states[s.state]}</td>
           <td data-label={t().targets.vm}>
-            {#if s.vm && s.match !== 'gone'}<a href={href('vms', s.vm)}><Name text={s.name || s.vm} max={40} /></a>
-            {:else}<Name text={s.name || s.vm || '–'} max={40} />{/if}
+            <span>
+              {#if s.vm && s.match !== 'gone'}<a href={href('vms', s.vm)}><Name text={vmOf(s)} max={40} /></a>
+              {:else}<Name text={vmOf(s) || '–'} max={40} />{/if}
+              {#if otherName(s)}<span class="small muted"><Name text={otherName(s)} max={40} /></span>{/if}
+            </span>
           </td>
           <td data-label={texts.match} class:advise>
             <div>
@@ -66,7 +69,7 @@
 </div>
 {#if chosen}
   <Ask title={texts.rebindTitle(chosen.id)} word={texts.rebind} scope="operator" run={rebind} onclose={() => (chosen = null)}>
-    <p>{chosen.state === 'ended' ? texts.rebindEnded : texts.rebindAbout(visible(chosen.name || chosen.vm || '', 60))}</p>
+    <p>{chosen.state === 'ended' ? texts.rebindEnded : texts.rebindAbout(visible(chosen.name || vmOf(chosen), 60))}</p>
     {#if chosen.state === 'suspended'}<p class="notice warn">{texts.rebindSuspended}</p>{/if}
   </Ask>
 {/if}

@@ -16,6 +16,7 @@
   import type { BillingSync, BillingSyncs } from '../../lib/types';
   import { who } from '../../lib/who';
   import Admit from './Admit.svelte';
+  import { withButtons } from './buttons';
   import { billingTexts } from './texts';
   let { onchange }: { onchange: () => void } = $props();
   const texts = $derived(billingTexts());
@@ -58,7 +59,7 @@
             <td data-label={t().blocks.state}>
               <span>
                 {#if overdue}<span class="badge bad">{texts.overdue}</span>{/if}
-                {#if sync.problem}<span class="warn"><Said text={sync.problem} max={400} /></span>
+                {#if sync.problem}<span class="warn"><Said text={withButtons(sync.problem)} max={400} /></span>
                 {:else if !overdue}<span class="badge">{texts.ok}</span>{/if}
               </span>
             </td>

@@ -40,7 +40,7 @@ const en = {
   services: 'Services',
   service: 'Service',
   noServices: 'No services found.',
-  search: 'Exact service id, account or VM',
+  search: 'Service, account, VM or status',
   match: 'Match',
   matches: { bound: 'Bound', shared: 'Shared VM', none: 'No match', gone: 'VM deleted', reassigned: 'Reassigned', uncertain: 'Uncertain' },
   advice: {
@@ -99,7 +99,7 @@ const ru: typeof en = {
   services: 'Услуги',
   service: 'Услуга',
   noServices: 'Услуги не найдены.',
-  search: 'Точный id услуги, клиент или машина',
+  search: 'Услуга, клиент, машина или состояние',
   match: 'Привязка',
   matches: {
     bound: 'Привязана',

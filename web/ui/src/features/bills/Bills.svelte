@@ -10,7 +10,8 @@
   import { Live } from '../../lib/live.svelte';
   import { router } from '../../lib/router.svelte';
   import { bytes, num } from '../../lib/text';
-  import type { Account, Page, PageInvoiceLine, QuotaList, TrafficCounting, UsageList } from '../../lib/types';
+  import type { Account, Page, PageInvoiceLine, QuotaList, TrafficCounting, UsageList, VM } from '../../lib/types';
+  import { typedWords } from '../../lib/words';
   import CountingOff from './CountingOff.svelte';
   import { en } from './en';
   import Invoice from './Invoice.svelte';
@@ -44,10 +45,19 @@
     matches = [];
     router.filter({ account: id });
   }
-  /** Filters by the account with this id or name. Any other text counts as an id, because a former account still has bills. */
+  /** A line shows its account as “name” id, and may have a VM after a dot. */
+  async function accountsFoundBy(text: string): Promise<string[]> {
+    const search = /”\s*([^·]+)/.exec(text)?.[1]?.trim() || typedWords(text.split('·')[0]!).join(' ');
+    const accounts = await get<Page<Account>>('/v1/accounts', { all: true, search, limit: maxMatches });
+    if (accounts.items.some((a) => a.id === search)) return [search];
+    if (accounts.items.length) return accounts.items.map((a) => a.id);
+    const vms = await get<Page<VM>>('/v1/vms', { search, limit: maxMatches });
+    const named = vms.items.filter((vm) => vm.name?.toLowerCase() === search.toLowerCase());
+    return [...new Set((named.length ? named : vms.items).flatMap((vm) => vm.owner || []))];
+  }
+  /** Filters by the account with this id, name or VM. Any other text counts as an id, because a former account still has bills. */
   async function findAccount(text: string) {
-    const found = text ? await get<Page<Account>>('/v1/accounts', { all: true, search: text, limit: maxMatches }).catch(() => null) : null;
-    const ids = found?.items.map((a) => a.id) ?? [];
+    const ids = text ? await accountsFoundBy(text).catch(() => []) : [];
     const [only] = ids;
     if (!only || ids.includes(text)) choose(text);
     else if (ids.length === 1 && !only.includes(text)) choose(only); // a part of an id may be the whole id of a former account

@@ -6,16 +6,19 @@
   import Loading from '../../components/common/Loading.svelte';
   import More from '../../components/tables/More.svelte';
   import Name from '../../components/common/Name.svelte';
+  import Partly from '../../components/tables/Partly.svelte';
   import Problem from '../../components/common/Problem.svelte';
   import TargetName from '../../components/blocks/TargetName.svelte';
   import { path } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { Paged } from '../../lib/paged.svelte';
+  import { Searched } from '../../lib/searched.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { oneLine } from '../../lib/text';
   import type { Exemption } from '../../lib/types';
   import { who } from '../../lib/who';
   import BlockLinks from './BlockLinks.svelte';
+  import { exemptionCells } from './cells';
   import ChangeDialog from './ChangeDialog.svelte';
   import { causeText, endText, subjectName } from './describe';
   import { exemptionTexts } from './texts';
@@ -29,11 +32,12 @@
   }
   let { of, title, empty }: Props = $props();
   const texts = $derived(exemptionTexts());
-  const list = new Paged<Exemption>(
+  const found = new Paged<Exemption>(
     '/v1/exemptions',
     100,
     () => fleet.rev.objects + fleet.rev.blocks + fleet.rev.protected + fleet.rev.vms,
   );
+  const list = new Searched(found, exemptionCells);
   const filter = $derived(JSON.stringify(of)); // a parent that reads its data again passes an equal filter
   const load = () => void list.load(JSON.parse(filter) as Props['of']);
   $effect(load);
@@ -100,6 +104,7 @@
 {:else if empty}
   <Loading />
 {/if}
+<Partly {list} />
 {#if changing}<ChangeDialog exemption={changing} onclose={() => (changing = null)} />{/if}
 {#if ending}
   <Ask title={texts.end} word={texts.end} danger scope="operator" run={(key: string) => end(ending!, key)} onclose={() => (ending = null)}>

@@ -6,7 +6,7 @@
   import Problem from '../../components/common/Problem.svelte';
   import Unbroken from '../../components/common/Unbroken.svelte';
   import { language, own } from '../../lib/i18n.svelte';
-  import type { Paged } from '../../lib/paged.svelte';
+  import type { Listed } from '../../lib/paged.svelte';
   import { clockTime, dayOf, utc } from '../../lib/time';
   import type { Moment } from '../../lib/types';
   import { en } from './en';
@@ -14,7 +14,7 @@
   import { authorOf, sentenceOf } from './sentence';
   import { SUBJECT } from './subject';
   /** withGaps: the times for which lists are not known are named even before the last page. */
-  let { list, withGaps = false }: { list: Paged<Moment>; withGaps?: boolean } = $props();
+  let { list, withGaps = false }: { list: Listed<Moment>; withGaps?: boolean } = $props();
   const x = $derived(own(en));
   const day = (m: Moment | undefined) => (m ? dayOf(m.at, language.lang) : '');
 </script>

@@ -4,14 +4,18 @@
   import { isAddress } from '../../lib/bans';
   import { own } from '../../lib/i18n.svelte';
   import Loading from '../../components/common/Loading.svelte';
+  import Partly from '../../components/tables/Partly.svelte';
   import TimeField from '../../components/forms/TimeField.svelte';
   import { Paged } from '../../lib/paged.svelte';
   import { router } from '../../lib/router.svelte';
+  import { Searched } from '../../lib/searched.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { TypedTime } from '../../lib/typedTime.svelte';
   import type { Moment } from '../../lib/types';
   import { en } from './en';
   import Moments from './Moments.svelte';
+  import { authorOf, sentenceOf } from './sentence';
+  import { SUBJECT } from './subject';
   const x = $derived(own(en));
   const q = $derived(router.query);
   const since = $derived(q.get('since') ?? '12h');
@@ -20,7 +24,11 @@
   const withBans = $derived(isAddress(search));
   const changes = () => fleet.rev.vms + fleet.rev.blocks + fleet.rev.objects + fleet.rev.access + (withBans ? fleet.rev.bans : 0)
     + (search ? fleet.rev.lists : 0);
-  const list = new Paged<Moment>('/v1/timeline', 200, changes);
+  function cellsOf(m: Moment) {
+    const { text, subject, note } = sentenceOf(m);
+    return [text.split(SUBJECT).join(subject), subject, note, authorOf(m)];
+  }
+  const list = new Searched(new Paged<Moment>('/v1/timeline', 200, changes), cellsOf, (a, b) => Date.parse(b.at) - Date.parse(a.at));
   $effect(() => void list.load({ since, until, search, group: true, ban: withBans ? undefined : false }));
   const ranges = ['1h', '12h', '1d', '7d'];
   let other = $state(false);
@@ -65,6 +73,7 @@
   <section class="panel">
     {#if list.loaded}<Moments {list} withGaps />{:else}<Loading />{/if}
   </section>
+  <Partly {list} />
 </div>
 
 <style>
