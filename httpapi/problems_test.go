@@ -1,11 +1,13 @@
 package httpapi
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/http"
 	"net/netip"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -22,6 +24,8 @@ func mustPrefix(t testing.TB, s string) netip.Prefix {
 	}
 	return p
 }
+
+var libraryText = regexp.MustCompile(`json:|unmarshal|Go struct|invalid (character|integer)|\bexpected |context deadline|strconv`)
 
 // Bad input gets a problem that names the field and what would be right, and changes nothing.
 func TestBadInput(t *testing.T) {
@@ -44,7 +48,7 @@ func TestBadInput(t *testing.T) {
 		"everything, IPv6":        {prefix("::/0"), 422, wire.CodeTooWide, "body.target.prefix", "/16"},
 		"loopback":                {prefix("127.0.0.1"), 409, wire.CodeGuardConflict, "body.target.prefix", "loopback"},
 		"zone":                    {prefix("fe80::1%eth0"), 422, wire.CodeInvalid, "body.target.prefix", "zone"},
-		"no target":               {post(`{"reason":"x"}`), 422, wire.CodeInvalid, "body", "target"},
+		"no target":               {post(`{"reason":"x"}`), 422, wire.CodeInvalid, "body.target", "is missing"},
 		"empty target":            {post(`{"target":{}}`), 422, wire.CodeInvalid, "body.target", "exactly one"},
 		"two targets":             {post(`{"target":{"vm":"vm-1","prefix":"10.0.0.1"}}`), 422, wire.CodeInvalid, "body.target", "exactly one"},
 		"target is text":          {post(`{"target":"10.0.0.1"}`), 422, wire.CodeInvalid, "body.target", "object"},
@@ -59,12 +63,17 @@ func TestBadInput(t *testing.T) {
 			"body.note", "want at most 4096 characters"},
 		"unknown nested field": {post(`{"target":{"prefix":"10.0.0.1","cidr":"x"}}`), 422, wire.CodeInvalid,
 			"body.target.cidr", "unknown field"},
+		"a number that is too large": {post(`{"target":{"vm":"vm-1"},"kind":"limit","rate":{"bits_per_second":1e30}}`), 422,
+			wire.CodeInvalid, "body.rate.bits_per_second", "want "},
+		"a number beyond its Go type": {request{method: "PUT", path: "/v1/settings",
+			body: `{"max_addresses":1e30,"max_vms":50,"redirect":{"link":"","text":"","title":""}}`}, 422,
+			wire.CodeInvalid, "body.max_addresses", "want a whole number"},
 		"large unknown field": {post(`{"target":{"prefix":"10.0.0.1"},"x":{"y":"` + strings.Repeat("a", 10_000) + `"}}`), 422,
 			wire.CodeInvalid, "body.x", "unknown field"},
 		"wrong type":    {post(`{"target":{"prefix":7}}`), 422, wire.CodeInvalid, "body.target.prefix", "string"},
 		"no body":       {post(""), 400, wire.CodeMalformedJSON, "", "JSON"},
-		"not JSON":      {post(`{"target":`), 400, wire.CodeMalformedJSON, "", "unexpected end"},
-		"two documents": {post(`{"target":{"prefix":"10.0.0.1"}} {}`), 400, wire.CodeMalformedJSON, "", "after top-level"},
+		"not JSON":      {post(`{"target":`), 400, wire.CodeMalformedJSON, "", "ends too early"},
+		"two documents": {post(`{"target":{"prefix":"10.0.0.1"}} {}`), 400, wire.CodeMalformedJSON, "", "'{' is out of place"},
 		"deep":          {post(strings.Repeat(`[`, 10_000)), 400, wire.CodeMalformedJSON, "", "depth"},
 		"an array":      {post(`[]`), 422, wire.CodeInvalid, "body", "object"},
 		"a form": {with(post(`target=x`), "Content-Type", "application/x-www-form-urlencoded"), 415, wire.CodeMediaType,
@@ -94,7 +103,7 @@ func TestBadInput(t *testing.T) {
 		"ambiguous VM shown": {get("/v1/vms/twin"), 409, wire.CodeAmbiguous, "path.id", "vm-2"},
 		"limit 0":            {get("/v1/vms?limit=0"), 422, wire.CodeInvalid, "query.limit", "1"},
 		"limit too high":     {get("/v1/blocks?limit=1001"), 422, wire.CodeInvalid, "query.limit", "1000"},
-		"limit is text":      {get("/v1/blocks?limit=many"), 422, wire.CodeInvalid, "query.limit", "integer"},
+		"limit is text":      {get("/v1/blocks?limit=many"), 422, wire.CodeInvalid, "query.limit", "want a whole number"},
 		"nonsense cursor":    {get("/v1/vms?cursor=%21"), 422, wire.CodeInvalid, "query.cursor", "next of the page"},
 		"cursor of another list": {get("/v1/vms?cursor=" + api.EncodeCursor("block", "b1")), 422, wire.CodeInvalid,
 			"query.cursor", "next of the page"},
@@ -151,6 +160,9 @@ func TestBadInput(t *testing.T) {
 			}
 			if !strings.Contains(text.String(), c.says) {
 				t.Errorf("%q does not say %q", text.String(), c.says)
+			}
+			if raw := libraryText.FindString(text.String()); raw != "" {
+				t.Errorf("%q has the words of a library: %s", text.String(), raw)
 			}
 			if b, err := json.Marshal(p); err != nil || len(b) > 4096 {
 				t.Errorf("the problem has %d bytes", len(b))
@@ -214,6 +226,23 @@ func TestOutcomes(t *testing.T) {
 	p = decode[wire.Problem](t, s.do(t, request{method: "POST", path: "/v1/blocks", body: add.body}), 500)
 	if p.Code != wire.CodeInternal || strings.Contains(p.Detail, "hunter2") {
 		t.Errorf("got %+v", p)
+	}
+}
+
+// A route without a key must not advise one, and a download must not speak of the retry of its audit record.
+func TestAnUnknownOutcomeHasOnlyAdviceThatApplies(t *testing.T) {
+	f := newFleet(t)
+	s := newServer(t, f)
+	decode[wire.NewToken](t, s.do(t, request{method: "POST", path: "/v1/tokens", body: `{"name":"cron","scope":"viewer"}`}), 201)
+	f.FailWith = func(fsm.Command) error { return fmt.Errorf("%w: %w", fsm.ErrUnknown, context.DeadlineExceeded) }
+	rotation := decode[wire.Problem](t, s.do(t, request{method: "POST", path: "/v1/tokens/cron/rotate", body: `{}`}), 504)
+	if !strings.HasSuffix(rotation.Detail, "no answer came in time; look at the present state before you send it again") ||
+		rotation.Instance != "" {
+		t.Errorf("a rotation: %+v", rotation)
+	}
+	export := decode[wire.Problem](t, s.do(t, request{method: "GET", path: "/v1/audit/export"}), 503)
+	if !strings.Contains(export.Detail, "did not confirm the record") || strings.Contains(export.Detail, "Idempotency-Key") {
+		t.Errorf("an export: %+v", export)
 	}
 }
 

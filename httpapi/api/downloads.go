@@ -2,8 +2,11 @@ package api
 
 import (
 	"context"
+	"errors"
+	"strings"
 	"time"
 
+	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
 )
 
@@ -24,7 +27,17 @@ func (s *Shared) RecordDownload(ctx context.Context, what string, recipients []s
 		return s.checkStillAdmitted(ctx, res.Index)
 	}
 	return s.unlessRoot(ctx, Refuse(wire.CodeNoQuorum, "this download must be recorded in the audit log, which can't be written now: %s. "+
-		"Only root on the node can download without a record", FirstLine(err)), "what", what, "recipients", recipients)
+		"Only root on the node can download without a record", whyUnrecorded(err)), "what", what, "recipients", recipients)
+}
+
+// whyUnrecorded returns why a record could not be written. It leaves out that the record may exist after all, and the advice on its key,
+// because the caller would take both to be about the request itself.
+func whyUnrecorded(err error) string {
+	if errors.Is(err, fsm.ErrUnknown) || ProblemIn(err).Code == wire.CodeUnknownOutcome {
+		return "the fleet did not confirm the record, and may have no quorum"
+	}
+	reason, _, _ := strings.Cut(FirstLine(err), "; ")
+	return reason
 }
 
 // RecordDownload is Record for a file that root on the node also gets without a quorum.

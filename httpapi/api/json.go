@@ -27,7 +27,11 @@ func UnmarshalJSON(data []byte, v any) error {
 	if err := CheckJSON(data); err != nil {
 		return err
 	}
-	return json.Unmarshal(data, v)
+	err = json.Unmarshal(data, v)
+	if malformed, ok := errors.AsType[*json.SyntaxError](err); ok {
+		return fmt.Errorf("at byte %d, %w", malformed.Offset, err)
+	}
+	return err
 }
 
 // level is an object or array that contains the present position.

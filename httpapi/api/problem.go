@@ -7,16 +7,17 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"unicode"
 	"unicode/utf8"
 
 	"github.com/danielgtaylor/huma/v2"
-	"github.com/danielgtaylor/huma/v2/validation"
 
 	"github.com/palisade/palisade/fsm"
 	"github.com/palisade/palisade/httpapi/wire"
+	"github.com/palisade/palisade/internal/util/errtext"
 	"github.com/palisade/palisade/internal/util/text"
 	"github.com/palisade/palisade/internal/util/when"
 )
@@ -161,10 +162,10 @@ func Refusal(e *fsm.Error, fields Fields) *wire.Problem {
 // backslash is not mistaken for an escape.
 var escaped = regexp.MustCompile(`\\\\|\\u[0-9a-f]{4}|\\U[0-9a-f]{8}`)
 
-// Readable removes the escapes from names in a refusal, and writes its durations as people do. The state machine can't do that itself,
-// because its refusals are a part of the state, which must be the same on nodes of all builds.
+// Readable removes the escapes from names in a refusal, writes its durations as people do, and rewords the errors of Go's libraries. The
+// state machine can't do that itself, because its refusals are a part of the state, which must be the same on nodes of all builds.
 func Readable(detail string) string {
-	return escaped.ReplaceAllStringFunc(when.Brief(detail), func(s string) string {
+	return escaped.ReplaceAllStringFunc(when.Brief(errtext.Plain(detail)), func(s string) string {
 		if c, _, _, err := strconv.UnquoteChar(s, 0); err == nil && unicode.IsPrint(c) {
 			return string(c)
 		}
@@ -185,8 +186,7 @@ func (s *Shared) OutcomeProblem(err error, key string, given bool) error {
 		}
 		return huma.ErrorWithHeaders(p, http.Header{"Retry-After": {"1"}})
 	case errors.Is(err, fsm.ErrUnknown), errors.Is(err, context.DeadlineExceeded), errors.Is(err, context.Canceled):
-		p := Refuse(wire.CodeUnknownOutcome,
-			"%s; a retry with the same Idempotency-Key (%s) is safe: it has at most one effect and tells the outcome", err, key)
+		p := Refuse(wire.CodeUnknownOutcome, "%s"+retryAdvice+" (%s) is safe: it has at most one effect and tells the outcome", err, key)
 		p.Instance = key
 		return huma.ErrorWithHeaders(p, http.Header{"Retry-After": {"1"}})
 	}
@@ -195,6 +195,17 @@ func (s *Shared) OutcomeProblem(err error, key string, given bool) error {
 	}
 	s.Log.Error("write was refused by this node", "error", err)
 	return Refuse(wire.CodeInternal, "this node could not send the write to the fleet; nothing was changed")
+}
+
+const retryAdvice = "; a retry with the same Idempotency-Key"
+
+// withoutKeyAdvice returns a problem without its advice to repeat a key, if the route takes no key: a retry would then take effect twice.
+func withoutKeyAdvice(op *huma.Operation, p *wire.Problem) *wire.Problem {
+	cause, _, advises := strings.Cut(p.Detail, retryAdvice)
+	if !advises || slices.ContainsFunc(op.Parameters, func(in *huma.Param) bool { return in.Name == "Idempotency-Key" }) {
+		return p
+	}
+	return Refuse(p.Code, "%s; look at the present state before you send it again", cause)
 }
 
 // Echo shortens a wrong value for the answer. It never returns a whole document.
@@ -233,8 +244,11 @@ func writeProblem(w http.ResponseWriter, p *wire.Problem) {
 }
 
 // rewriteErrors is a huma transformer that converts huma's own errors (decoding and validation) into problems with a code, without
-// repeating whole bodies.
+// repeating whole bodies. It also fits the advice of an unknown outcome to the route.
 func rewriteErrors(ctx huma.Context, _ string, v any) (any, error) {
+	if p, ok := v.(*wire.Problem); ok && p.Code == wire.CodeUnknownOutcome {
+		return withoutKeyAdvice(ctx.Operation(), p), nil
+	}
 	m, ok := v.(*huma.ErrorModel)
 	if !ok {
 		return v, nil
@@ -260,81 +274,6 @@ func rewriteErrors(ctx huma.Context, _ string, v any) (any, error) {
 	p := Refuse(wire.CodeInternal, "the request could not be answered")
 	p.Status = m.Status // chosen by huma
 	return p, nil
-}
-
-// InvalidProblem converts the errors of huma's validation.
-func InvalidProblem(op *huma.Operation, errs []*huma.ErrorDetail) *wire.Problem {
-	const limit = 20
-	p := Refuse(wire.CodeInvalid, "the request is not valid")
-	secret, _ := op.Metadata[secretKey].(bool)
-	var text []string
-	for _, e := range errs[:min(len(errs), limit)] {
-		f := wire.FieldError{Location: e.Location, Message: e.Message, Value: e.Value}
-		name := e.Location[strings.LastIndexByte(e.Location, '.')+1:]
-		switch e.Message {
-		case "unexpected property":
-			f.Message = "unknown field"
-			if m, ok := e.Value.(map[string]any); ok {
-				f.Value = m[name]
-			}
-		case validation.MsgExpectedMatchExactlyOneSchema:
-			f.Message = oneOfMessage(e.Location)
-		case "unknown query parameter":
-			f.Message = "unknown query parameter; known are: " + knownQuery(op)
-		default:
-			f.Message = limitMessage(e.Message)
-		}
-		f.Value = Echo(f.Value)
-		if secret {
-			f.Value = nil
-		}
-		p.Errors = append(p.Errors, f)
-		text = append(text, f.Location+": "+f.Message)
-	}
-	if len(text) > 0 {
-		p.Detail = strings.Join(text[:min(len(text), 3)], "; ")
-	}
-	return p
-}
-
-// limitMessage adds the unit, characters or entries, to a schema's message about a limit. It returns other messages unchanged.
-func limitMessage(message string) string {
-	for _, limit := range []struct{ of, want string }{
-		{validation.MsgExpectedMinLength, "want at least %d characters"},
-		{validation.MsgExpectedMaxLength, "want at most %d characters"},
-		{validation.MsgExpectedMinItems, "want at least %d entries"},
-		{validation.MsgExpectedMaxItems, "want at most %d entries"},
-	} {
-		var n int
-		if _, err := fmt.Sscanf(message, limit.of, &n); err == nil {
-			if n == 1 && strings.HasPrefix(limit.want, "want at least") {
-				return "is empty: give a value, or leave it out"
-			}
-			return fmt.Sprintf(limit.want, n)
-		}
-	}
-	return message
-}
-
-// oneOfMessage returns the message for a value that matches no form of a schema. Only Port has two forms.
-func oneOfMessage(location string) string {
-	if strings.Contains(location, "ports[") {
-		return `want for example "tcp/25", "udp/1000-2000", "icmp" or {"protocol":"tcp","from":25,"to":25}`
-	}
-	return validation.MsgExpectedMatchExactlyOneSchema
-}
-
-func knownQuery(op *huma.Operation) string {
-	var names []string
-	for _, p := range op.Parameters {
-		if p.In == "query" {
-			names = append(names, p.Name)
-		}
-	}
-	if len(names) == 0 {
-		return "none"
-	}
-	return strings.Join(names, ", ")
 }
 
 // WriteError writes a problem and its headers without huma.

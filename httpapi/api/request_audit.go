@@ -73,7 +73,7 @@ func (f Fleet) Record(ctx context.Context, note string) error {
 			return Refusal(refused, Fields{})
 		}
 		return Refuse(wire.CodeNoQuorum, "this request must be recorded in the audit log, which can't be written now: %s; nothing was done",
-			FirstLine(err))
+			whyUnrecorded(err))
 	}
 	a.announced.Store(true)
 	return f.s.checkStillAdmitted(ctx, index)

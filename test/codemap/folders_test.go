@@ -190,6 +190,7 @@ var folders = []folder{
 	{"internal/util/configtype", helpers, "types for the values in config files"},
 	{"internal/util/console", helpers, "the terminal through which commands call the API and print"},
 	{"internal/util/dnsupdate", helpers, "sends dynamic DNS updates"},
+	{"internal/util/errtext", helpers, "rewords the errors of Go's libraries for users"},
 	{"internal/util/files", helpers, "writes files atomically; reads secrets and certificates"},
 	{"internal/util/ipproto", helpers, "the names of IP protocols"},
 	{"internal/util/jsonescape", helpers, "escapes the characters in JSON that terminals obey"},

@@ -5,7 +5,6 @@ import (
 	"bytes"
 	"encoding/json"
 	"errors"
-	"fmt"
 	"iter"
 	"reflect"
 	"sync"
@@ -278,7 +277,7 @@ func (d *bulkDecoder) into(schema *huma.Schema, doc lineBody, out any) *wire.Pro
 		return api.InvalidProblem(d.op, details)
 	}
 	if err := json.Unmarshal(doc.text, out); err != nil {
-		return api.Refuse(wire.CodeInvalid, "%s", fmt.Sprintf("body: %s", err))
+		return api.InvalidProblem(d.op, []*huma.ErrorDetail{{Location: "body", Message: err.Error()}})
 	}
 	return nil
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/palisade/palisade/httpapi/client"
 	"github.com/palisade/palisade/httpapi/wire"
 	"github.com/palisade/palisade/internal/state/actors"
+	"github.com/palisade/palisade/internal/util/errtext"
 	"github.com/palisade/palisade/internal/util/jsonescape"
 	"github.com/palisade/palisade/internal/util/when"
 )
@@ -148,7 +149,7 @@ func (g *Globals) Fail(stderr io.Writer, err error) int {
 		}
 		return code
 	}
-	said := when.Brief(message(err, g.Names))
+	said := when.Brief(errtext.Plain(message(err, g.Names)))
 	if IsTerminal(stderr) {
 		said = actors.InText(said)
 	}
@@ -256,11 +257,11 @@ func problemFor(err error, code int) *client.Problem {
 	switch {
 	case errors.As(err, &unknown):
 		return &client.Problem{Type: "urn:palisade:problem:outcome_unknown", Title: "Outcome unknown", Code: "outcome_unknown",
-			Status: http.StatusGatewayTimeout, Detail: unknown.Error(), Instance: unknown.Key}
+			Status: http.StatusGatewayTimeout, Detail: errtext.Plain(unknown.Error()), Instance: unknown.Key}
 	case errors.As(err, &problem):
 		return problem
 	}
-	p := &client.Problem{Type: "about:blank", Title: "Error", Code: "error", Detail: err.Error()}
+	p := &client.Problem{Type: "about:blank", Title: "Error", Code: "error", Detail: errtext.Plain(err.Error())}
 	switch code {
 	case ExitUsage:
 		p.Title, p.Code = "Wrong usage", "usage"
