@@ -22,7 +22,7 @@ import (
 func (b *tab) saved(button string) (text string) {
 	b.t.Helper()
 	b.js(`(window.saved = undefined, URL.createObjectURL = file => (file.text().then(text => window.saved = text), '#'),
-		HTMLAnchorElement.prototype.click = function () { if (!this.download) HTMLElement.prototype.click.call(this) }, true)`, new(bool))
+		HTMLAnchorElement.prototype.click = function () { if (this.isConnected) HTMLElement.prototype.click.call(this) }, true)`, new(bool))
 	b.click(button)
 	b.until("a file is saved", `window.saved`)
 	b.js(`window.saved`, &text)

@@ -11,7 +11,7 @@ import (
 )
 
 // TestSlowAnAdminLosesTheQuorum: with one voter down, another can't be drained. With two down, the page still says how to make a backup,
-// and logs the admin out.
+// reports a failed export, and logs the admin out.
 func TestSlowAnAdminLosesTheQuorum(t *testing.T) {
 	l := own(t, fleet.Options{Nodes: 3, GuestsPerNode: -1})
 	callAPI(t, l, "PUT", "/v1/users/admin", map[string]string{"scope": "admin", "password": password})
@@ -34,12 +34,16 @@ func TestSlowAnAdminLosesTheQuorum(t *testing.T) {
 	b.click("Drain")
 	b.until("the dialog warns", says("dialog", "The quorum needs this node"))
 	b.click("Drain")
-	b.until("it is refused", says("dialog", "needed for the quorum, because node-3 does not answer"))
+	b.until("it is refused", says("dialog", "node-2 is needed for the quorum, because node-3 does not answer")+" && "+
+		says("dialog [role=alert]", "or tick “Drain it even if"))
 	b.click("Cancel")
 
 	kill("node-2")
 	b.visit("/backups")
 	b.until("the page has root's command", says("main", "palisade backup --out"))
+	b.visit("/audit")
+	b.clickOn("main a[download]")
+	b.until("the export says why it has failed", says(".toasts", "The file was not downloaded. This node has no quorum."))
 	b.js(`(document.querySelector('header summary').click(), true)`, new(bool))
 	b.click("Log out")
 	b.until("the login is shown", `document.querySelector('#password')`)

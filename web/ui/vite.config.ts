@@ -1,6 +1,7 @@
 import { svelte } from '@sveltejs/vite-plugin-svelte';
 import { defineConfig } from 'vite';
 import { licenses } from './licenses.js';
+import { requestFields } from './requestFields.js';
 
 // The build is committed, and a test proves that it regenerates byte for byte: nothing in it may depend
 // on the machine, its paths or the time.
@@ -11,6 +12,7 @@ export default defineConfig({
     }),
     licenses('../licenses.txt'),
   ],
+  define: { REQUEST_FIELDS: JSON.stringify(requestFields()) },
   build: {
     outDir: '../dist',
     emptyOutDir: true,

@@ -4,6 +4,8 @@ import type { Problem } from './types';
 export class ApiError extends Error {
   /** The effect of a second try if the first one took effect although its answer was lost. */
   retry: Retry = 'reads';
+  /** The request, by whose values a form finds the field that a refusal is about. */
+  sent?: RequestOptions;
 
   constructor(
     /** A code of the API, or one of this page: unreachable (no answer), timeout, aborted, garbled, no_name. */
@@ -24,6 +26,11 @@ export const offersForce = (e: unknown): boolean => e instanceof ApiError && /\b
 /** A form's own refusal of its input. It has no name, so that only its message is shown. */
 export class FormError extends Error {
   override name = '';
+
+  /** field is the API's name of the field at which the message is shown. */
+  constructor(message: string, readonly field = '') {
+    super(message);
+  }
 }
 
 /** reads: the request changes nothing. once: two tries have one effect. twice: the second try has the same effect again. */
@@ -143,12 +150,13 @@ async function attempt<T>(p: string, o: RequestOptions): Promise<{ data: T; inde
     const res = await fetch(url(p, o.query), init);
     if (o.blob && res.ok) return { data: (await res.blob()) as T, index: Infinity };
     const text = await res.text();
-    const data = read<T>(p, res.status, res.headers.get('Retry-After'), text, res.headers.get('Content-Type'));
+    const data = readAnswer<T>(p, res.status, res.headers.get('Retry-After'), text, res.headers.get('Content-Type'));
     return { data, index: Number(res.headers.get('Palisade-Index') ?? Infinity) };
   } catch (e) {
     const ended = ctl.signal.aborted ? (ctl.signal.reason === 'timeout' ? 'timeout' : 'aborted') : 'unreachable';
     const error = e instanceof ApiError ? e : new ApiError(ended, String(ctl.signal.reason ?? e));
     error.retry = retryOf(p, o);
+    error.sent = o;
     throw error;
   } finally {
     clearTimeout(timer);
@@ -157,7 +165,7 @@ async function attempt<T>(p: string, o: RequestOptions): Promise<{ data: T; inde
 }
 
 /** Returns the body of an answer, or throws it if it is a problem. */
-function read<T>(p: string, status: number, retryAfter: string | null, text: string, type: string | null): T {
+export function readAnswer<T>(p: string, status: number, retryAfter: string | null, text: string, type: string | null): T {
   if (status >= 200 && status < 300) {
     if (status === 204 || text === '') return undefined as T;
     if (!type?.includes('json') || type.includes('jsonl')) return text as T;
@@ -205,7 +213,7 @@ export function upload<T>(p: string, body: Blob, o: RequestOptions, progress: (s
     x.onabort = () => fail(new ApiError('aborted', ''));
     x.onload = () => {
       try {
-        done(read<T>(p, x.status, x.getResponseHeader('Retry-After'), x.responseText, x.getResponseHeader('Content-Type')));
+        done(readAnswer<T>(p, x.status, x.getResponseHeader('Retry-After'), x.responseText, x.getResponseHeader('Content-Type')));
       } catch (e) {
         fail(e);
       }

@@ -29,8 +29,6 @@ export interface FeatureTexts {
   nav: string;
   /** A shorter name for narrow screens. */
   short?: string;
-  /** Names of the fields of its requests, for error messages. */
-  fields?: Record<string, string>;
 }
 
 const found = import.meta.glob<Feature>('../features/*/index.ts', { eager: true, import: 'feature' });

@@ -1,9 +1,10 @@
 import { ApiError } from './api';
 import type { BlockForm } from './blockForm';
 import type { Pasted } from './choices';
-import { language, t } from './i18n.svelte';
+import { errorWording } from './errors/loaded.svelte';
+import { t } from './i18n.svelte';
 import type { Written } from './outcome';
-import { aboutField, needsAdmin, ownRefusal, plain, refusal } from './said';
+import { plain } from './said';
 import { fleet } from './state.svelte';
 import type { PolicyResponse, Scope, Shape, Target } from './types';
 
@@ -82,8 +83,8 @@ class Ui {
 
   /** Shows an error as a message. */
   fail(e: unknown): void {
-    const { title, todo } = explainError(e);
-    if (title) this.say(plain(todo ? `${title} ${todo}` : title), 'bad');
+    const { title, todo, fields } = explainError(e);
+    if (title) this.say(plain([title, ...fields, todo].join(' ')), 'bad');
   }
 }
 
@@ -110,26 +111,19 @@ function mayBeDone(e: ApiError): boolean {
   return ['unreachable', 'timeout', 'garbled', 'outcome_unknown'].includes(e.code) || (e.code === 'http' && e.status >= 500); // a proxy had no answer from the node
 }
 
-/** An error in words: what happened, and what to do. */
-export function explainError(e: unknown): { title: string; todo: string; fields: string[] } {
+/** An error in words: what happened, what to do, and further lines. */
+export interface Explained {
+  title: string;
+  todo: string;
+  fields: string[];
+}
+
+/** Words an error. A lost connection needs no code that is loaded later, because that could not be loaded then. */
+export function explainError(e: unknown): Explained {
   const texts = t().errors;
   if (!(e instanceof ApiError)) return { title: String(e), todo: '', fields: [] };
-  const fields = (e.problem?.errors ?? []).map(aboutField);
+  if (e.problem && errorWording.module) return errorWording.module.explain(e);
   const known = texts.codes[e.code];
-  let title = e.problem ? refusal(e.problem) : (known?.title ?? e.detail);
-  if (title && !/[.!?]$/.test(title)) title += '.';
-  let todo = known?.todo ?? (e.problem ? '' : texts.other);
-  if (needsAdmin(e.problem)) todo = t().block.askAdmin;
-  if (e.problem?.facts?.filter) todo = ''; // the filter's dialog has the ways out
-  // The server's text is English. If the page has no translation for it, the kind of refusal comes first, in the page's language.
-  const own = !!e.problem && !!ownRefusal(e.problem);
-  if (own) fields.length = 0;
-  else if (language.lang !== 'en' && e.problem && known?.title) {
-    fields.unshift(title);
-    title = `${known.title}.`;
-  }
-  if (e.retry !== 'reads' && mayBeDone(e)) todo = texts.mayBeDone[e.retry];
-  if (e.retryAfter) todo += ' ' + texts.retryAfter(e.retryAfter);
-  const more = fields.filter((f) => !title.toLowerCase().includes(f.replace(/[.]$/, '').toLowerCase()) && e.problem?.code !== 'too_many');
-  return { title, todo: todo.trim(), fields: more };
+  const title = (!e.problem && known ? known.title : e.detail).replace(/[^.!?]$/, '$&.');
+  return { title, todo: e.retry !== 'reads' && mayBeDone(e) ? texts.mayBeDone[e.retry] : (known?.todo ?? texts.other), fields: [] };
 }

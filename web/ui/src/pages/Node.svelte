@@ -98,7 +98,7 @@
         {@render neededBy(n.needed_by ?? [])}
         {#if n.needed_for_quorum}
           <p class="notice warn">{drainTexts().needed}</p>
-          <label class="check"><input type="checkbox" bind:checked={force} />{drainTexts().force}</label>
+          <label class="check"><input type="checkbox" name="force" bind:checked={force} />{drainTexts().force}</label>
         {/if}
       </Ask>
     {:else if act === 'undrain'}<Ask title={t().nodes.undrain} word={t().nodes.undrain} run={(key) => change('undrain', key)} onclose={() => (act = '')}><p>{t().nodes.undrainAsk}</p></Ask>
@@ -107,7 +107,7 @@
         <p>{t().nodes.retireAsk(n.vms)}</p>
         <p>{consequences().retire}</p>
         {@render neededBy(n.needed_by ?? [])}
-        {#if n.state !== 'drained' || n.needed_by?.length}<label class="check"><input type="checkbox" bind:checked={force} />{t().nodes.retireForce}</label>{/if}
+        {#if n.state !== 'drained' || n.needed_by?.length}<label class="check"><input type="checkbox" name="force" bind:checked={force} />{t().nodes.retireForce}</label>{/if}
       </Ask>
     {/if}
   {/if}

@@ -56,7 +56,7 @@
     <svg class="qr" viewBox="0 0 {qr.size} {qr.size}" role="img" aria-label={t().codes.qr} shape-rendering="crispEdges"><rect width="100%" height="100%" fill="#fff" /><path d={dark} fill="#000" /></svg>
     <Copy text={made.secret} label={t().codes.secret} />
     <input type="text" autocomplete="username" value={user} hidden readonly />
-    <div class="field"><label for="code-pw">{t().login.password}</label><input id="code-pw" type="password" autocomplete="current-password" required maxlength="1024" bind:value={password} /></div>
+    <div class="field"><label for="code-pw">{t().login.password}</label><input id="code-pw" data-field="password" type="password" autocomplete="current-password" required maxlength="1024" bind:value={password} /></div>
     <div class="field"><label for="code-code">{t().codes.code}</label><input id="code-code" type="text" inputmode="numeric" autocomplete="one-time-code" required maxlength="16" bind:value={code} /></div>
     {#if error}<Problem {error} />{/if}
     <button type="submit" class="btn main" aria-busy={busy}>{t().codes.confirm}</button>

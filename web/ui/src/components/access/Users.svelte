@@ -46,7 +46,7 @@
   <Ask title={edit.user ? visible(edit.user.name, 40) : t().access.addUser} word={t().common.save} run={save} onclose={() => (edit = null)}>
     {#if edit.user}<input type="text" autocomplete="username" value={edit.user.name} hidden readonly />{:else}<div class="field"><label for="u-name">{t().access.name}</label><input id="u-name" type="text" maxlength="64" autocomplete="username" bind:value={name} /></div>{/if}
     <ScopeField bind:scope />
-    <div class="field"><label for="u-pw">{t().access.new}</label><input id="u-pw" type="password" autocomplete="new-password" maxlength="1024" bind:value={password} /><span class="hint">{edit.user ? t().access.keepPassword : t().access.passwordHint}</span></div>
+    <div class="field"><label for="u-pw">{t().access.new}</label><input id="u-pw" data-field="password" type="password" autocomplete="new-password" maxlength="1024" bind:value={password} /><span class="hint">{edit.user ? t().access.keepPassword : t().access.passwordHint}</span></div>
     <label class="check"><input type="checkbox" bind:checked={change} />{t().access.mustChange}</label>
     {#if edit.user}<p>{consequences().userSessions}</p>{/if}
   </Ask>

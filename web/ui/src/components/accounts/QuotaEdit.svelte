@@ -27,7 +27,7 @@
 </script>
 
 <Ask title={texts.title} word={t().common.save} scope={fleet.blockScope} run={save} {onclose}>
-  <div class="field"><label for="q-size">{texts.size}</label><input id="q-size" type="number" min="0.001" step="any" required bind:value={gigabytes} /></div>
+  <div class="field"><label for="q-size">{texts.size}</label><input id="q-size" data-field="bytes" type="number" min="0.001" step="any" required bind:value={gigabytes} /></div>
   <div class="field">
     <label for="q-counts">{texts.whatCounts}</label>
     <select id="q-counts" bind:value={counts}>{#each Object.entries(texts.counts) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
@@ -39,6 +39,6 @@
     <select id="q-then" bind:value={then}>{#each Object.entries(texts.choices) as [value, text] (value)}<option {value}>{text}</option>{/each}</select>
   </div>
   {#if then === 'limit'}
-    <div class="field"><label for="q-rate">{t().block.bits[2]}</label><input id="q-rate" type="number" min="0.008" step="any" required bind:value={megabits} /></div>
+    <div class="field"><label for="q-rate">{t().block.bits[2]}</label><input id="q-rate" data-field="bits_per_second" type="number" min="0.008" step="any" required bind:value={megabits} /></div>
   {/if}
 </Ask>

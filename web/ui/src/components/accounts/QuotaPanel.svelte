@@ -63,7 +63,7 @@
   <Ask title={t().quota.add} word={t().quota.add} scope={fleet.ticketScope} run={add} onclose={close}>
     <div class="field">
       <label for="q-add">{t().quota.gigabytes}</label>
-      <input id="q-add" type="number" min="0.001" step="any" required bind:value={gigabytes} />
+      <input id="q-add" data-field="bytes" type="number" min="0.001" step="any" required bind:value={gigabytes} />
     </div>
   </Ask>
 {/if}

@@ -28,7 +28,7 @@
   <div class="row"><div class="field grow"><label for="b-rate">{t().block.rate}</label><input id="b-rate" type="number" min="0" step="any" bind:value={f.rate} /></div>
     <div class="field"><label for="b-unit">{t().block.unit}</label><select id="b-unit" bind:value={f.rateUnit}><option value="mbit">{t().block.bits[2]}</option><option value="kbit">{t().block.bits[1]}</option><option value="pps">{t().block.pps}</option></select></div></div>
 {:else if f.kind === 'gate'}
-  <div class="field"><label for="b-gate">{t().block.newConnections}</label><input id="b-gate" type="number" min="1" placeholder={t().block.auto} bind:value={f.gateRate} /></div>
+  <div class="field"><label for="b-gate">{t().block.newConnections}</label><input id="b-gate" data-field="rate" type="number" min="1" placeholder={t().block.auto} bind:value={f.gateRate} /></div>
 {:else if f.kind === 'redirect' && !billing}
   <div class="field"><label for="b-redirect">{t().block.redirectTo}</label><input id="b-redirect" type="text" class="mono" placeholder={t().block.ownPage} bind:value={f.redirectTo} maxlength="64" /></div>
 {/if}

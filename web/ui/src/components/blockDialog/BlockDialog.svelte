@@ -241,7 +241,7 @@
           <div class="stack more"><BlockDetails bind:form={f} {billing} list={isList} /></div>
         </details>
         <div class="field"><label for="b-note">{t().block.note}</label><textarea id="b-note" rows="2" maxlength="4096" bind:value={f.note} placeholder={t().block.noteHint}></textarea></div>
-        <div class="field"><label for="b-public">{t().block.publicNote}</label><textarea id="b-public" rows="2" maxlength="4096" bind:value={f.publicNote} placeholder={t().block.publicNoteHint}></textarea></div>
+        <div class="field"><label for="b-public">{t().block.publicNote}</label><textarea id="b-public" data-field="public_note" rows="2" maxlength="4096" bind:value={f.publicNote} placeholder={t().block.publicNoteHint}></textarea></div>
       </div>
       <div class="side stack" aria-live="polite" data-preview={looking ? 'busy' : preview || trial.length ? 'ready' : previewError ? 'error' : 'none'}>
         <h3>{t().block.impact}</h3>
@@ -258,10 +258,10 @@
         {#if wide}
           <div class="field" id="wide">
             <label for="b-confirm">{t().block.confirmWithin}</label>
-            <select id="b-confirm" bind:value={f.confirmWithin}><option value="">{t().block.noNet}</option><option value="30s">30 {t().time.units[3]}</option><option value="2m">2 {t().time.units[2]}</option><option value="10m">10 {t().time.units[2]}</option><option value="1h">1 {t().time.units[1]}</option></select>
+            <select id="b-confirm" data-field="confirm_within" bind:value={f.confirmWithin}><option value="">{t().block.noNet}</option><option value="30s">30 {t().time.units[3]}</option><option value="2m">2 {t().time.units[2]}</option><option value="10m">10 {t().time.units[2]}</option><option value="1h">1 {t().time.units[1]}</option></select>
             <span class="hint">{t().block.confirmHint}</span>
           </div>
-          {#if fleet.sees('admin')}<label class="check"><input type="checkbox" bind:checked={f.force} />{t().block.force}</label>{/if}
+          {#if fleet.sees('admin')}<label class="check"><input type="checkbox" name="force" bind:checked={f.force} />{t().block.force}</label>{/if}
         {/if}
         {#if error}<Problem {error} />{/if}
       </div>

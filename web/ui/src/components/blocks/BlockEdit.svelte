@@ -141,7 +141,7 @@
       <div class="row"><button type="button" class="btn small" onclick={() => plus(3_600_000)}>+1 {t().time.units[1]}</button><button type="button" class="btn small" onclick={() => plus(86_400_000)}>+1 {t().time.units[0]}</button><button type="button" class="btn small" onclick={() => plus(7 * 86_400_000)}>+7 {t().time.units[0]}</button><button type="button" class="btn small" onclick={() => ends.set('')}>{t().block.ends['']}</button></div>
     </div>
     <div class="field"><label for="e-note">{t().block.note}</label><textarea id="e-note" rows="3" maxlength="4096" bind:value={note}></textarea></div>
-    <div class="field"><label for="e-public">{t().block.publicNote}</label><textarea id="e-public" rows="3" maxlength="4096" bind:value={publicNote} placeholder={t().block.publicNoteHint}></textarea></div>
+    <div class="field"><label for="e-public">{t().block.publicNote}</label><textarea id="e-public" data-field="public_note" rows="3" maxlength="4096" bind:value={publicNote} placeholder={t().block.publicNoteHint}></textarea></div>
     {#if freesAll}<ConfirmAllVMs blocks={[original]} bind:typed />{/if}
     {#if changed && preview}
       <div class="stack" aria-live="polite" data-preview="ready">

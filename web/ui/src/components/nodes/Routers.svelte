@@ -51,6 +51,6 @@
 {/if}
 {#if editing}
   <Ask title={texts.title} word={t().common.save} run={save} onclose={() => (editing = false)}>
-    <div class="field"><label for="r-most">{texts.most}</label><input id="r-most" type="number" min="0" required bind:value={most} /></div>
+    <div class="field"><label for="r-most">{texts.most}</label><input id="r-most" data-field="max_routes" type="number" min="0" required bind:value={most} /></div>
   </Ask>
 {/if}

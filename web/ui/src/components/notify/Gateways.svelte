@@ -36,7 +36,7 @@
   function urlOfFields(shown: string): string {
     const stored = mailServerOf(shown);
     if (JSON.stringify(stored) === JSON.stringify(server)) return shown;
-    if (stored?.password && stored.password === server.password) throw new FormError(texts.passwordAgain);
+    if (stored?.password && stored.password === server.password) throw new FormError(texts.passwordAgain, 'password');
     return checkedURL(server);
   }
   async function save(key: string) {
@@ -95,7 +95,7 @@
     {#if mail || web}
       <div class="field">
         <label for="g-connections">{texts.connections}</label>
-        <input id="g-connections" type="number" min="1" max="200" placeholder="3" bind:value={form.max_connections} />
+        <input id="g-connections" data-field="max_connections" type="number" min="1" max="200" placeholder="3" bind:value={form.max_connections} />
       </div>
     {/if}
     {#if web}

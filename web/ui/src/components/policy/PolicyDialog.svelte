@@ -104,7 +104,7 @@
     <Steps bind:steps {added} deadline={onReports(on)} attacked={!on.length || on.some((k) => allAttacks.includes(k))} />
     <div class="row two">
       <div class="field"><label for="p-lasts">{t().policies.lasts}</label><input id="p-lasts" type="text" maxlength="32" bind:value={lasts} /></div>
-      <div class="field"><label for="p-max">{t().policies.maxVMs}</label><input id="p-max" type="number" min="1" max="10000" bind:value={maxVMs} /></div>
+      <div class="field"><label for="p-max">{t().policies.maxVMs}</label><input id="p-max" data-field="max_vms" type="number" min="1" max="10000" bind:value={maxVMs} /></div>
     </div>
     <span class="small muted">{t().policies.limitsHint}</span>
     <label class="check"><input type="checkbox" name="trial" bind:checked={trial} />{t().policies.trial}</label>

@@ -26,9 +26,9 @@
         {#if s.kind === 'ports'}<input type="text" class="mono" aria-label="{t().block.ports} {n}" placeholder="tcp/25, tcp/465, tcp/587" maxlength="400" bind:value={s.ports} />
         {:else if s.kind === 'synproxy'}<input type="text" class="mono" aria-label="{t().block.ports} {n}" placeholder={t().policies.attackedPorts} maxlength="400" bind:value={s.ports} />
         {:else if s.kind === 'limit'}
-          <div class="row"><input type="number" min="0" step="any" aria-label="{t().block.rate} {n}" bind:value={s.rate} /><select aria-label="{t().block.unit} {n}" bind:value={s.unit}><option value="mbit">{t().block.bits[2]}</option><option value="pps">{t().block.pps}</option></select></div>
+          <div class="row"><input type="number" data-field="steps[{i}].rate" min="0" step="any" aria-label="{t().block.rate} {n}" bind:value={s.rate} /><select aria-label="{t().block.unit} {n}" bind:value={s.unit}><option value="mbit">{t().block.bits[2]}</option><option value="pps">{t().block.pps}</option></select></div>
         {:else if s.kind === 'gate'}
-          <div class="row"><input type="number" min="1" aria-label="{t().block.rate} {n}" placeholder={policyTexts().automaticRate} bind:value={s.gateRate} /><span class="small muted">{t().block.pps}</span></div>
+          <div class="row"><input type="number" data-field="steps[{i}].rate" min="1" aria-label="{t().block.rate} {n}" placeholder={policyTexts().automaticRate} bind:value={s.gateRate} /><span class="small muted">{t().block.pps}</span></div>
         {:else if s.kind === 'redirect'}<input type="text" class="mono" aria-label="{t().block.redirectTo} {n}" placeholder={t().block.ownPage} maxlength="64" bind:value={s.redirectTo} />
         {:else if !stepKinds.includes(s.kind)}<input type="text" aria-label="{t().policies.parameter} {n}" maxlength="255" bind:value={s.parameter} />
         {/if}

@@ -94,7 +94,7 @@
     <div class="field"><label for="vm-owner">{t().vms.owner}</label><AccountField id="vm-owner" bind:value={owner} />{#if original.node}<span class="hint">{consequences().reportedOwner}</span>{/if}</div>
     {#if mayConfirm}<label class="check"><input id="vm-confirm" type="checkbox" bind:checked={confirming} onchange={() => confirming && choose(false)} />{ownerTexts().settle(original.kept_blocks?.join(', ') ?? '')}</label>{/if}
     {#if asked}<OwnerChange would={asked.would} {same} changes={!confirms} onchoose={choose} />{/if}
-    {#if !billing}<div class="field"><label for="vm-addr">{t().vms.declared}</label><textarea id="vm-addr" class="mono" rows="4" bind:value={addresses}></textarea><span class="hint">{t().vms.declaredHint}</span></div>{/if}
+    {#if !billing}<div class="field"><label for="vm-addr">{t().vms.declared}</label><textarea id="vm-addr" data-field="addresses" class="mono" rows="4" bind:value={addresses}></textarea><span class="hint">{t().vms.declaredHint}</span></div>{/if}
     {#if fleet.sees('admin') && original.do_not_block_until}<TimeField id="vm-until" label={t().vms.doNotBlock} time={until} hint={t().vms.doNotBlockHint} />{/if}
     {#if fleet.sees('admin')}
       <div class="field"><label for="vm-source">{t().source.title}</label><select id="vm-source" bind:value={source}>{#each ['inherit', 'on', 'report', 'off'] as const as c (c)}<option value={c}>{t().source.choices[c]}</option>{/each}</select><span class="hint">{t().source.hint}</span></div>

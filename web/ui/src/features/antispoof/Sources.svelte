@@ -84,7 +84,7 @@
       <label for="allow-note">{texts.note}</label>
       <input id="allow-note" type="text" maxlength="200" bind:value={request.note} />
     </div>
-    <label class="check"><input type="checkbox" bind:checked={request.force} /> {texts.force}</label>
+    <label class="check"><input type="checkbox" name="force" bind:checked={request.force} /> {texts.force}</label>
   </Ask>
 {/if}
 {#if removing}

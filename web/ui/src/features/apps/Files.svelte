@@ -29,5 +29,4 @@
     <label class="check"><input type="checkbox" value={file} bind:group={removed} />{texts.remove} <Name text={file} mono /></label>
   {/each}
   <FileFields bind:chosen present={app.files ?? []} />
-  {#if chosen.length && why}<p class="hint" role="status">{why}</p>{/if}
 </Ask>

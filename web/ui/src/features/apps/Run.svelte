@@ -60,10 +60,11 @@
   const stop = new AbortController(); // closing the dialog cancels the upload
   $effect(() => () => stop.abort());
   const { variables, bad: badLine } = $derived(readVariables(env));
+  const tooManyReplicas = $derived(!!folders.trim() && (appHosts ?? 1) > 1);
   const invalid = $derived.by(() => {
     if (!name.trim()) return texts.needName;
     if (taken.includes(name.trim())) return words.nameTaken; // the command for a registry would update that app
-    if (folders.trim() && (appHosts ?? 1) > 1) return texts.oneReplica;
+    if (tooManyReplicas) return texts.oneReplica;
     if (badLine !== undefined) return texts.badLine(badLine);
     return command ? filesProblem(files) : words.badCommand;
   });
@@ -141,23 +142,23 @@
         <input id="a-reference" type="text" placeholder="wordpress:6" autocapitalize="none" spellcheck="false" bind:value={reference} />
       </div>
     {:else}
-      <div class="field"><label for="a-file">{texts.file}</label><input id="a-file" type="file" onchange={(e) => choose(e.currentTarget.files?.[0])} /></div>
+      <div class="field"><label for="a-file">{texts.file}</label><input id="a-file" data-field="image" type="file" onchange={(e) => choose(e.currentTarget.files?.[0])} /></div>
     {/if}
     {#if !fixed}
       <div class="field"><label for="a-name">{texts.name}</label><input id="a-name" type="text" maxlength="63" autocapitalize="none" spellcheck="false" bind:value={name} /></div>
       <label class="check"><input id="a-worker" type="checkbox" bind:checked={worker} />{words.worker}</label>
-      <div class="field"><label for="a-backs">{texts.copies}</label><input id="a-backs" type="number" min="1" bind:value={appHosts} /><span class="hint">{texts.scaleMore} {texts.readable}</span></div>
+      <div class="field"><label for="a-backs">{texts.copies}</label><input id="a-backs" type="number" min="1" aria-invalid={tooManyReplicas} bind:value={appHosts} />{#if tooManyReplicas}<span class="small bad" role="status">{texts.oneReplica}</span>{/if}<span class="hint">{texts.scaleMore} {texts.readable}</span></div>
       <div class="field"><label for="a-account">{texts.account}</label><input id="a-account" type="text" maxlength="255" bind:value={account} /><span class="hint">{texts.accountHint}</span></div>
       <label class="check"><input id="a-declared" type="checkbox" bind:checked={keepDeclared} />{words.keepDeclared}</label>
       <div class="field">
         <label for="a-folders">{texts.foldersToKeep}</label>
-        <textarea id="a-folders" class="mono" rows="2" spellcheck="false" placeholder="/data" bind:value={folders}></textarea>
+        <textarea id="a-folders" data-field="volume volume_folders" class="mono" rows="2" spellcheck="false" placeholder="/data" bind:value={folders}></textarea>
         <span class="hint">{volumeWords.foldersHint}</span>
       </div>
       {#if folders.trim() || keepDeclared}
         <div class="field">
           <label for="a-volume">{texts.volumeSize}</label>
-          <input id="a-volume" type="number" min="16" placeholder={String((left?.size ?? 2 ** 30) / 2 ** 20)} bind:value={volumeSize} />
+          <input id="a-volume" data-field="volume.size" type="number" min="16" placeholder={String((left?.size ?? 2 ** 30) / 2 ** 20)} bind:value={volumeSize} />
         </div>
         <label class="check"><input type="checkbox" bind:checked={dailyCopy} />{texts.dailyMore}</label>
         {#if dailyCopy}<label class="check"><input type="checkbox" bind:checked={stopForCopy} />{texts.stopForCopy}</label>{/if}
@@ -176,7 +177,7 @@
     {/if}
     <details open={(!!fixed && askedFor.includes('body.no_volume')) || undefined}><summary>{texts.more}</summary>
       <div class="stack inner">
-        <div class="field"><label for="a-env">{texts.env}</label><textarea id="a-env" class="mono" rows="3" spellcheck="false" bind:value={env}></textarea>{#if fixed}<span class="hint">{texts.envKept}</span>{/if}</div>
+        <div class="field"><label for="a-env">{texts.env}</label><textarea id="a-env" data-field="set_variables environment" class="mono" rows="3" spellcheck="false" aria-invalid={badLine !== undefined} bind:value={env}></textarea>{#if badLine !== undefined}<span class="small bad" role="status">{texts.badLine(badLine)}</span>{/if}{#if fixed}<span class="hint">{texts.envKept}</span>{/if}</div>
         <FileFields bind:chosen={files} />
         {#if fixed}
           <label class="check"><input type="checkbox" bind:checked={() => !keepDeclared, (on) => (keepDeclared = !on)} />{volumeWords.noNewFolders}</label>

@@ -121,7 +121,7 @@
       <p>{texts.growMore}</p>
       <div class="field">
         <label for="volume-size">{texts.volumeSize}</label>
-        <input id="volume-size" type="number" required min={Math.ceil(volume.size / MiB)} bind:value={mebibytes} />
+        <input id="volume-size" data-field="volume" type="number" required min={Math.ceil(volume.size / MiB)} bind:value={mebibytes} />
       </div>
     {:else if dialog === 'restore'}
       <p>{texts.restoreMore}</p>

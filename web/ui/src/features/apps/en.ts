@@ -1,6 +1,5 @@
 export const en = {
   nav: 'Apps',
-  fields: { image: 'Image', backs: 'Replicas', fronts: 'Entry hosts', memory: 'Memory', cpu: 'Cores', environment: 'Variables', role: 'Role', address: 'Address' },
   readable: 'Whoever owns an app host can read the app that runs there, with its secrets.',
   roles: { back: 'app host', front: 'entry host' } as Record<string, string>,
   states: {

@@ -2,7 +2,6 @@ import type { en } from './en';
 
 const ru: typeof en = {
   nav: 'Приложения',
-  fields: { image: 'Образ', backs: 'Реплики', fronts: 'Входные хосты', memory: 'Память', cpu: 'Ядра', environment: 'Переменные', role: 'Роль', address: 'Адрес' },
   readable: 'Владелец хоста приложений может прочитать приложение, которое там работает, вместе с его секретами.',
   roles: { back: 'хост приложений', front: 'входной хост' },
   states: {

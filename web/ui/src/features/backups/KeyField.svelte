@@ -23,7 +23,16 @@
 
 <div class="field">
   <label for="backup-keys">{texts.keys}</label>
-  <textarea id="backup-keys" class="mono" rows="2" {required} spellcheck="false" placeholder="age1…" bind:value></textarea>
+  <textarea
+    id="backup-keys"
+    data-field="recipients recipient"
+    class="mono"
+    rows="2"
+    {required}
+    spellcheck="false"
+    placeholder="age1…"
+    bind:value
+  ></textarea>
   <span class="hint">{texts.keysHint}</span>
 </div>
 <div><button type="button" class="btn" onclick={create}>{fileName ? texts.keyAgain : texts.createKey}</button></div>

@@ -33,7 +33,7 @@
     </div>
     <div class="field">
       <label for="backup-percent">{texts.maxPercent}</label>
-      <input id="backup-percent" type="number" min="1" max="100" required bind:value={form.max_percent} />
+      <input id="backup-percent" data-field="max_percent" type="number" min="1" max="100" required bind:value={form.max_percent} />
     </div>
   </div>
   <div class="field">

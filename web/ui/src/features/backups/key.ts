@@ -13,8 +13,8 @@ export async function generateKey(): Promise<{ recipient: string; file: string }
 
 /** Returns the public keys in a text. It refuses anything else, so that a pasted secret key is never sent. */
 export function parseRecipients(text: string): string[] {
-  if (/AGE-SECRET-KEY-/i.test(text)) throw new FormError(backupTexts().secretPasted);
+  if (/AGE-SECRET-KEY-/i.test(text)) throw new FormError(backupTexts().secretPasted, 'recipients');
   const keys = text.split(/[\s,]+/).filter(Boolean);
-  if (!keys.length || keys.some((key) => !key.startsWith('age1'))) throw new FormError(backupTexts().badKey);
+  if (!keys.length || keys.some((key) => !key.startsWith('age1'))) throw new FormError(backupTexts().badKey, 'recipients');
   return keys;
 }

@@ -66,7 +66,7 @@
     const old = await findList(feed.name);
     if (old) {
       // The same feed may be blocked for another customer, or be left from a browser that has crashed. It is used, but never deleted.
-      if (old.source?.url !== feed.url || !old.source.outside_only) throw new FormError(listTexts.feed.nameTaken);
+      if (old.source?.url !== feed.url || !old.source.outside_only) throw new FormError(listTexts.feed.nameTaken, 'name');
       saved = { name: feed.name, url: feed.url };
       return;
     }

@@ -38,7 +38,7 @@
 
   async function add(key: string) {
     const target = name.trim();
-    if (target !== checkedName && (await findList(target))) throw new FormError(texts.feed.nameTaken);
+    if (target !== checkedName && (await findList(target))) throw new FormError(texts.feed.nameTaken, 'name');
     checkedName = target;
     const saved = await putFeed(target);
     try {

@@ -3,11 +3,13 @@
   import { untrack } from 'svelte';
   import { asLines } from '../../lib/addresses';
   import { ApiError, path, upload } from '../../lib/api';
+  import { asSentence, inWordsOf } from '../../lib/errors/words';
   import { language, t } from '../../lib/i18n.svelte';
   import { href } from '../../lib/router.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { bytes, num, visible } from '../../lib/text';
   import type { ListResult } from '../../lib/types';
+  import { errorTexts } from '../../texts/errors';
   import Dialog from '../../components/forms/Dialog.svelte';
   import Do from '../../components/forms/Do.svelte';
   import Icon from '../../components/common/Icon.svelte';
@@ -50,7 +52,8 @@
     share = -1;
   }
   const missing = $derived(!name.trim() ? texts.needName : !body ? texts.needBody : '');
-  const bad = $derived(stage === 'looked' && (result?.skipped ?? 0) > 0 && !skip ? texts.needSkip : stage === 'looked' && result?.refused && !force ? result.refused : '');
+  const override = $derived(fleet.sees('admin') ? errorTexts().tickFirst(errorTexts().saveAnyway) : errorTexts().adminCan);
+  const bad = $derived(stage === 'looked' && (result?.skipped ?? 0) > 0 && !skip ? texts.needSkip : stage === 'looked' && result?.refused && !force ? override : '');
 </script>
 
 <Dialog title={fixed ? texts.replace(visible(fixed, 40)) : texts.importTitle} {onclose}>
@@ -78,8 +81,8 @@
         {#if stage === 'looked'}<label class="check"><input type="checkbox" bind:checked={skip} />{texts.skip}</label>{/if}
       {/if}
       {#if stage === 'looked' && result.refused}
-        <div class="notice bad"><Icon name="warn" /><Said text={result.refused} /></div>
-        {#if fleet.sees('admin')}<label class="check"><input type="checkbox" bind:checked={force} />{t().block.force}</label>{/if}
+        <div class="notice bad"><Icon name="warn" /><Said text={asSentence(inWordsOf([], result.refused))} /></div>
+        {#if fleet.sees('admin')}<label class="check"><input type="checkbox" name="force" bind:checked={force} />{errorTexts().saveAnyway}</label>{/if}
       {/if}
     {/if}
     {#if share >= 0}<div><progress max="1" value={share < 1 ? share : undefined} aria-label={texts.progress}></progress> <span class="small muted">{share < 1 ? `${Math.round(share * 100)} %` : texts.working}</span></div>{/if}

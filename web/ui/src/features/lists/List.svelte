@@ -13,7 +13,7 @@
   import Problem from '../../components/common/Problem.svelte';
   import Time from '../../components/common/Time.svelte';
   import { addressesIn } from '../../lib/addresses';
-  import { get, path, send } from '../../lib/api';
+  import { get, offersForce, path, send } from '../../lib/api';
   import { language, t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';
   import { router } from '../../lib/router.svelte';
@@ -22,6 +22,7 @@
   import { briefDuration } from '../../lib/time';
   import type { List, ListResult } from '../../lib/types';
   import { ui } from '../../lib/ui.svelte';
+  import { errorTexts } from '../../texts/errors';
   import { listBlock } from './block';
   import { pageTexts } from './texts';
   let { id: name }: { id: string } = $props();
@@ -32,15 +33,24 @@
   let act = $state<'' | 'import' | 'patch' | 'source' | 'unsource' | 'remove'>('');
   let add = $state('');
   let remove = $state('');
+  let refused = $state(''); // the change for which the node has offered force
+  let force = $state(false);
+  const mayForce = $derived(refused === `${add}\0${remove}` && fleet.sees('admin'));
   $effect(() => { // the outcome of a load causes no event
     if (!l?.source || (l.source.checked_at && !l.source.last_error)) return;
     const timer = setInterval(() => !document.hidden && live.soon(), l.source.checked_at ? 10_000 : 2_000);
     return () => clearInterval(timer);
   });
   async function patch(key: string) {
-    const r = await send<ListResult>('PATCH', path('lists', name), { add: addressesIn(add), remove: addressesIn(remove) }, { contentType: 'application/merge-patch+json', key });
+    const r = await send<ListResult>('PATCH', path('lists', name), { add: addressesIn(add), remove: addressesIn(remove) }, {
+      contentType: 'application/merge-patch+json', key, query: { force: (force && mayForce) || undefined },
+    }).catch((e: unknown) => {
+      if (offersForce(e)) refused = `${add}\0${remove}`;
+      force = false;
+      throw e;
+    });
     ui.say(r.added || r.removed ? texts.done(visible(name, 40), num(r.size, language.lang)) : texts.unchanged);
-    add = remove = '';
+    add = remove = refused = '';
   }
 </script>
 
@@ -78,10 +88,11 @@
     <Prefixes list={l} />
     {#if act === 'import'}<Import name={l.name} revision={l.revision} hasFeed={!!l.source} onclose={() => (act = '')} />{/if}
     {#if act === 'patch'}
-      <Ask title={texts.patch} word={t().common.save} scope="operator" run={patch} onclose={() => (act = '')}>
+      <Ask title={texts.patch} word={t().common.save} scope="operator" why={(add + remove).trim() ? '' : t().blocks.nothingChanged} run={patch} onclose={() => (act = '')}>
         {#if l.source}<p class="notice warn"><Icon name="warn" /><span>{texts.feedUndoes}</span></p>{/if}
         <div class="field"><label for="p-add">{texts.fields.add}</label><textarea id="p-add" class="mono" rows="4" bind:value={add}></textarea></div>
-        <div class="field"><label for="p-rm">{texts.fields.remove}</label><textarea id="p-rm" class="mono" rows="4" bind:value={remove}></textarea><span class="hint">{texts.removeHint}</span></div>
+        <div class="field"><label for="p-rm">{texts.fields.remove}</label><textarea id="p-rm" data-field="remove" class="mono" rows="4" bind:value={remove}></textarea><span class="hint">{texts.removeHint}</span></div>
+        {#if mayForce}<label class="check"><input id="p-force" type="checkbox" bind:checked={force} />{errorTexts().saveAnyway}</label>{/if}
       </Ask>
     {:else if act === 'source'}
       <FeedDialog list={l} onclose={() => (act = '')}>

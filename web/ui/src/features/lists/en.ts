@@ -25,5 +25,5 @@ export const en = {
   about: 'List', inFilter: 'used by a filter', isBlocked: 'blocked', unused: 'no block or filter; it has no effect', patch: 'Add or remove', unchanged: 'Nothing has changed: the list was like this already.', removeHint: 'Of an entry around an address, the rest stays.',
   feedUndoes: 'The next load of the feed undoes this. To let an address in permanently, add an exemption; to block more, use another list.',
   source: 'Feed', sourceMore: 'The list is reloaded from this URL at each interval. If that fails, the old content stays.', every: 'every', checked: 'Last checked', unsource: 'Remove feed', unsourceAsk: 'The content stays as it is.',
-  removeTitle: (n: string) => `Delete ${n}?`, removeAsk: 'The list and its content are gone from all nodes.', removeUsed: 'A block or a filter uses it. End that first.',
+  removeTitle: (n: string) => `Delete ${n}?`, removeAsk: 'The list and its content are gone from all nodes.', removeUsed: 'It can’t be deleted while a block or a filter uses it.',
 };

@@ -9,7 +9,7 @@ export const feature: Feature = {
   page: () => import('./Lists.svelte'),
   one: () => import('./List.svelte'),
   texts: {
-    en: { nav: 'Lists', fields: { add: 'Add', remove: 'Remove', interval: 'Interval' } },
-    ru: () => Promise.resolve({ default: { nav: 'Списки', fields: { add: 'Добавить', remove: 'Убрать', interval: 'Период' } } }),
+    en: { nav: 'Lists' },
+    ru: () => Promise.resolve({ default: { nav: 'Списки' } }),
   },
 };

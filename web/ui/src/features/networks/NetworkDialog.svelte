@@ -14,7 +14,7 @@
   const mayForce = $derived(refusedForm === JSON.stringify(form));
   async function save(key: string) {
     const body = { prefix: form.prefix.trim(), shared: form.type !== 'private', ours: form.type === 'ours', force: force && mayForce };
-    if (taken.includes(body.prefix.toLowerCase())) throw new FormError(texts.taken);
+    if (taken.includes(body.prefix.toLowerCase())) throw new FormError(texts.taken, 'prefix');
     try {
       await send('POST', '/v1/networks', body, { key });
     } catch (e) {
@@ -41,5 +41,5 @@
       </label>
     {/each}
   </fieldset>
-  {#if mayForce}<label class="check"><input type="checkbox" bind:checked={force} />{texts.force}</label>{/if}
+  {#if mayForce}<label class="check"><input type="checkbox" name="force" bind:checked={force} />{texts.force}</label>{/if}
 </Ask>

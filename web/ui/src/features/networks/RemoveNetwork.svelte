@@ -20,5 +20,5 @@
 
 <Ask title={texts.removeTitle(prefix)} word={t().common.delete} danger run={remove} {onclose}>
   <p>{texts.removeEffect}</p>
-  {#if refused}<label class="check"><input type="checkbox" bind:checked={force} />{texts.forceRemoval}</label>{/if}
+  {#if refused}<label class="check"><input type="checkbox" name="force" bind:checked={force} />{texts.forceRemoval}</label>{/if}
 </Ask>

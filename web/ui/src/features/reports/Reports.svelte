@@ -75,7 +75,7 @@
   </Ask>
 {:else if settings}
   <Ask title={t().nav.settings} word={t().common.save} run={save} onclose={() => (settings = null)}>
-    <div class="field"><label for="r-keep">{texts.keepDays}</label><input id="r-keep" type="number" min="1" max="3650" required bind:value={settings.keep_days} /></div>
+    <div class="field"><label for="r-keep">{texts.keepDays}</label><input id="r-keep" data-field="keep_days" type="number" min="1" max="3650" required bind:value={settings.keep_days} /></div>
     <div class="field"><label for="r-quiet">{texts.quiet}</label><input id="r-quiet" type="text" maxlength="32" required bind:value={settings.quiet} /><span class="hint">{texts.quietHint}</span></div>
   </Ask>
 {/if}

@@ -1,2 +1,2 @@
 // Only what the first page needs. The other texts are in texts.ts.
-export const en = { nav: 'Reports', fields: { keep_days: 'Days' } };
+export const en = { nav: 'Reports' };

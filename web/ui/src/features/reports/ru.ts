@@ -1,5 +1,5 @@
 import type { en } from './en';
 
-const ru: typeof en = { nav: 'Жалобы', fields: { keep_days: 'Дни' } };
+const ru: typeof en = { nav: 'Жалобы' };
 
 export default ru;

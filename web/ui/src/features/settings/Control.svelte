@@ -9,7 +9,7 @@
   }
 </script>
 
-<div class="field">
+<div class="field" data-field={field.key}>
   {#if field.type === 'switch'}
     <div>
       <label class="check">
@@ -17,7 +17,7 @@
       </label>
     </div>
   {:else if field.type === 'checkboxes'}
-    <fieldset {...common}>
+    <fieldset {...common} data-field={field.key}>
       <legend class="label">{field.label}</legend>
       {#each field.choices ?? [] as [choice, label] (choice)}
         <label class="check choice"

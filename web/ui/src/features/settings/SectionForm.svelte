@@ -60,7 +60,7 @@
       {#if error}<Problem {error} />{/if}
       {#if fleet.sees('admin')}
         <div class="row">
-          <Do type="submit" look={draft ? 'main' : ''} scope="admin" {busy} why={draft ? '' : t().blocks.nothingChanged}
+          <Do type="submit" look={draft ? 'main' : ''} scope="admin" {busy} obvious why={draft ? '' : t().blocks.nothingChanged}
             >{t().common.save}</Do
           >
           {#if draft}<button type="button" class="btn" onclick={() => (draft = error = null)}>{settingsTexts().discard}</button>{/if}

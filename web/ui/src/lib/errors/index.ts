@@ -1,0 +1,3 @@
+export { watchDownloads } from './download';
+export { explain, refusal } from './notes';
+export { showAtFields } from './show';
