@@ -230,7 +230,8 @@ func sendTest(ctx context.Context, f api.Fleet, in *testInput) (*feature.Output[
 	if err := f.Record(ctx, ""); err != nil {
 		return nil, err
 	}
-	res, err := api.AskOneFor(ctx, f, testWait, askTest, testQuestion{Recipient: in.ID, ID: "test-" + rand.Text()}, leader)
+	question := testQuestion{Recipient: in.ID, ID: "test-" + rand.Text()}
+	res, err := api.AskOneFor(ctx, f, testWait, askTest, question, leader)
 	switch {
 	case err != nil:
 		result := TestResult{Answer: "the leader " + leader + " " + err.Error()}
@@ -243,5 +244,6 @@ func sendTest(ctx context.Context, f api.Fleet, in *testInput) (*feature.Output[
 			"%d test notifications were sent in the last hour, and no more are allowed, as each can cost money; try again in %s",
 			maxTests, res.Wait.Round(time.Minute)+time.Minute)
 	}
+	logTest(ctx, f, question, res.TestResult)
 	return &feature.Output[TestResult]{Body: res.TestResult}, nil
 }

@@ -167,6 +167,9 @@ func (c *sentCmd) Run(ctx context.Context, t console.Terminal) error {
 		var rows [][]string
 		for _, m := range all.Items {
 			subject, answer := cmp.Or(m.Subject, fmt.Sprintf("%d events", m.Count)), m.answerAt(time.Now())
+			if m.Topic == test {
+				subject = "a test"
+			}
 			rows = append(rows, []string{text.Time(m.Created), m.State, m.Recipient, subject, answer, m.ID})
 		}
 		return t.PrintTable([]string{"DECIDED", "STATE", "TO", "SAYS", "ANSWER", "ID"}, rows)

@@ -110,7 +110,7 @@ func fromWrongClock(stored, now time.Time) bool { return stored.Sub(now) > 5*tim
 type Message struct {
 	Recipient string       `json:"recipient"`
 	State     string       `json:"state" enum:"waiting,sent,failed"`
-	Topic     string       `json:"topic" enum:"incident,decision,block,problem,report,exemption,volume,customer,move"`
+	Topic     string       `json:"topic" enum:"incident,decision,block,problem,report,exemption,volume,customer,move,test"`
 	Created   time.Time    `json:"created" doc:"When the notification was made"`
 	After     time.Time    `json:"after,omitzero" doc:"Until when further events are added to the notification before it is sent; or when somebody had a notification sent again that was given up"`
 	Count     int          `json:"count" doc:"Number of events that the notification is about"`

@@ -312,8 +312,8 @@ func (s *sender) Problem(now time.Time) string {
 	lost, last := 0, ""
 	view := s.node.View()
 	for _, m := range s.messages(view) {
-		// Messages to a deleted recipient are not counted, because nobody wants them any more.
-		if _, wanted := kindRecipient.Object(view, m.Recipient); wanted && m.State == failed && now.Sub(m.Done) < giveUp {
+		// Messages to a deleted recipient are not counted, because nobody wants them any more. Whoever sends a test sees its result.
+		if _, wanted := kindRecipient.Object(view, m.Recipient); wanted && m.Topic != test && m.State == failed && now.Sub(m.Done) < giveUp {
 			lost, last = lost+1, m.ID+" to "+m.Recipient
 		}
 	}

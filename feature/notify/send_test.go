@@ -538,6 +538,25 @@ func TestEventsThatComeWhileAMessageIsSentAreTold(t *testing.T) {
 	b.want("billing sent 2")
 }
 
+func TestTestsAreInTheDeliveryLog(t *testing.T) {
+	b, r := newBed(t), newReceiver(t)
+	b.hook("billing", r.URL, "incident")
+	s := b.sender("n1")
+	b.Set(func() {
+		topic, answer := askTest.By(s.Test)
+		b.Peers["n1"].Answers[topic] = answer
+	})
+	b.call(http.MethodPost, "/v1/notify/recipients/billing/test", nil)
+	b.want("billing sent 1")
+	b.Apply(kindMessage.Delete(b.messages()[0].ID, 0))
+	r.Close()
+	b.call(http.MethodPost, "/v1/notify/recipients/billing/test", nil)
+	b.want("billing failed 1")
+	if m, problem := b.messages()[0], s.Problem(b.now); m.Topic != test || m.Answer == "" || problem != "" {
+		t.Errorf("a failed test is logged as %+v, with the problem %q", m.Message, problem)
+	}
+}
+
 // TestAnUnreadableGatewayIsNamedOnlyForItsChannel: whoever misses an SMS must not look for the fault at the mail server.
 func TestAnUnreadableGatewayIsNamedOnlyForItsChannel(t *testing.T) {
 	b := newBed(t)

@@ -9,6 +9,7 @@ import (
 
 	"github.com/palisade/palisade/feature/notify/channel"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi/api"
 )
 
 // The number of test messages is limited, because each can cost money, and an operator can send them to every recipient.
@@ -44,7 +45,7 @@ func (s *sender) Test(ctx context.Context, q testQuestion) *testAnswer {
 	if wait > 0 {
 		return &testAnswer{Wait: wait}
 	}
-	m := Message{Recipient: q.Recipient, Topic: test, Created: now, Count: 1, Events: []Occurrence{{Type: test, At: now}}}
+	m := testMessage(q.Recipient, now)
 	ctx, cancel := context.WithTimeout(ctx, channel.Timeout) // the API waits only a little longer for the result, see testWait
 	defer cancel()
 	by, err := s.deliver(ctx, q.ID, &m, true)
@@ -64,6 +65,27 @@ func (s *sender) Test(ctx context.Context, q testQuestion) *testAnswer {
 		l.arrived()
 	}
 	return &testAnswer{TestResult: TestResult{Sent: true, Gateway: by.channel, Answer: by.answer}}
+}
+
+func testMessage(recipient string, now time.Time) Message {
+	return Message{Recipient: recipient, Topic: test, Created: now, Count: 1, Events: []Occurrence{{Type: test, At: now}}}
+}
+
+// loggedTestsFormat is the first data format with test messages in the state. Older leaders would report a failed one as a problem.
+const loggedTestsFormat = 20
+
+// logTest adds a test message to the delivery log.
+func logTest(ctx context.Context, f api.Fleet, q testQuestion, result TestResult) {
+	if f.View().Writes() < loggedTestsFormat {
+		return
+	}
+	m := testMessage(q.Recipient, time.Now().UTC())
+	m.State, m.Done, m.Gateway, m.Answer = failed, m.Created, result.Gateway, line(result.Answer, maxText)
+	if result.Sent {
+		m.State, m.Events = sent, nil
+	}
+	id := messageID(&Occurrence{At: m.Created, key: q.ID}, q.Recipient)
+	_, _ = f.Commit(ctx, kindMessage.Put(id, m, nil)) // an error would make the caller send, and pay for, another test
 }
 
 // trials counts the test messages of the last hour. Those that no channel took do not count, so that somebody who sets up a channel can go

@@ -32,6 +32,7 @@ func TestAnAdminSetsWhoIsTold(t *testing.T) {
 	b.until("the rule is listed in words", `document.querySelector('[data-rules="1"]')?.innerText.includes('Attack or abuse')`)
 	b.click("Send a test nightdesk")
 	b.until("the page says why the test was not sent", `document.body.innerText.includes('The test notification to nightdesk was not sent')`)
+	b.until("the test is in the delivery log", says("[data-message=failed]", "Test"))
 	mails(t, l, "guest2", "guest4")
 	b.until("a message waits, with the reason", `document.querySelector('[data-message=waiting] .warn')?.innerText.length > 10`)
 	b.size(660, 740, false)
@@ -59,7 +60,7 @@ func (b *tab) forgetMessages(recipient string) {
 		b.js("(window.forgotten.click(), true)", new(bool))
 		b.click("Forget")
 		b.until("the message is gone", `!window.forgotten.isConnected && !document.querySelector('dialog')`)
-		b.js(`!document.querySelector('[data-messages="0"]')`, &more)
+		b.js(`!!document.querySelector('[aria-label="Forget `+recipient+`"]')`, &more)
 	}
 }
 
