@@ -140,12 +140,16 @@ type thresholdsInput struct {
 	Account string `query:"account" maxLength:"255" doc:"Show those for VMs of this account without thresholds of their own"`
 	Prefix  string `query:"prefix" maxLength:"64" doc:"Show those for VMs with an address in this prefix, without thresholds of their own" example:"192.0.2.0/24"`
 	Sudden  bool   `query:"sudden" doc:"Show instead the lower values from which a sudden change is an incident. A kind whose threshold was set has none"`
+	Own     bool   `query:"own" doc:"Show instead only those that were set for exactly this VM, account or prefix, or else for the fleet"`
 }
 
 func thresholds(_ context.Context, f api.Fleet, in *thresholdsInput) (*feature.Output[Thresholds], error) {
 	vm, err := feature.VMID(f, "vm", in.VM)
 	if err != nil {
 		return nil, err
+	}
+	if in.Own {
+		return ownThresholds(f, vm, in)
 	}
 	sets := thresholdSetsOf(f.View())
 	if known, ok := f.View().VM(vm); ok && in.Sudden {
@@ -168,6 +172,31 @@ func thresholds(_ context.Context, f api.Fleet, in *thresholdsInput) (*feature.O
 		all = sets.sudden(sets.specific(vm, in.Account, addresses))
 	}
 	return &feature.Output[Thresholds]{Body: all}, nil
+}
+
+// ownThresholds returns the thresholds that a request's subject does not inherit. vm is the id of in.VM.
+func ownThresholds(f api.Fleet, vm string, in *thresholdsInput) (*feature.Output[Thresholds], error) {
+	object := ofFleet
+	switch {
+	case in.VM != "":
+		object = ofVM + vm
+	case in.Account != "":
+		object = ofAccount + in.Account
+	case in.Prefix != "":
+		p, err := parsePrefix("query.prefix", in.Prefix)
+		if err != nil {
+			return nil, err
+		}
+		object = objectOfPrefix(p)
+	}
+	own := Thresholds{}
+	set, _ := kindThresholds.Get(f.View(), object)
+	maps.Copy(own, set)
+	return &feature.Output[Thresholds]{Body: own}, nil
+}
+
+func objectOfPrefix(p netip.Prefix) string {
+	return ofPrefix + strings.Replace(p.String(), "/", "_", 1)
 }
 
 // parsePrefix reads a prefix in any form that a block can have, and removes the bits beyond its length. The error names the field.
@@ -200,7 +229,7 @@ func thresholdsObject(f api.Fleet, id string, body *Thresholds) (string, error) 
 		if err != nil {
 			return "", err
 		}
-		object = ofPrefix + strings.Replace(p.String(), "/", "_", 1)
+		object = objectOfPrefix(p)
 	case id != ofFleet && !strings.HasPrefix(id, ofAccount):
 		vm, err := f.ResolveVM("id", id)
 		if name, marked := strings.CutPrefix(id, ofVM); marked && err != nil { // a VM's own name can begin with vm:, too

@@ -101,6 +101,15 @@ func TestThresholdsOfMany(t *testing.T) {
 			t.Errorf("%s: %d %v, want %v", query, code, got, want)
 		}
 	}
+	for query, want := range map[string]float64{
+		"": 300, "vm=vm-3": 0, "vm=vm-4": 600, "vm=fleet": 700, "account=alice": 500, "account=bob": 0, "prefix=192.0.2.0/26": 400,
+		"prefix=192.0.2.32/27": 0,
+	} {
+		var got Thresholds
+		if code := call(http.MethodGet, "/v1/ceilings?own=true&"+query, "", &got); got == nil || got["volume_in"] != want || len(got) > 1 {
+			t.Errorf("own thresholds of %q: %d %v, want %v", query, code, got, want)
+		}
+	}
 	if code := call(http.MethodPut, "/v1/ceilings/"+url.PathEscape("prefix:alice"), `{"mail": 5}`,
 		nil); code != http.StatusUnprocessableEntity {
 		t.Errorf("ceilings for the invalid prefix \"alice\" are answered %d, want 422", code)
