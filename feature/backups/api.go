@@ -55,6 +55,7 @@ func routes(now func() time.Time, defaultFolder string) []api.Route {
 			Summary: "Return to the default schedule, and keep all files",
 			Status:  http.StatusNoContent, Scope: fsm.ScopeAdmin, Codes: []wire.Code{wire.CodeNotFound, wire.CodeRevision, wire.CodeUpgrade},
 		}, deleteSchedule),
+		requestRoute(now),
 		api.Get(overview.BackupsPath, "backup-status", "Show the latest scheduled backup of each voter", api.ScopeInfrastructure,
 			func(ctx context.Context, f api.Fleet, in *api.ReadInput) (*feature.Output[overview.BackupStatus], error) {
 				view, _, err := f.Read(ctx, *in)

@@ -103,6 +103,8 @@ type plan struct {
 	fleet            string
 	epoch            uint64
 	keyRotation      uint64 // the log index of the last rotation of the fleet's keys
+	requestIndex     uint64 // the log index of the last request for a backup; 0 if there was none
+	requestedAt      time.Time
 }
 
 // planOf returns the stored schedule, or the default one if the fleet has no usable one. The default is never stored, so it needs no
@@ -111,6 +113,9 @@ func planOf(view *fsm.View, defaultFolder string) *plan {
 	p := &plan{}
 	if f, formed := view.Fleet(); formed {
 		p.fleet, p.epoch, p.keyRotation, p.changedAt = f.ID, f.Epoch, f.SealKey.Index, f.FormedAt
+	}
+	if o, found := requests.Object(view, scheduleID); found {
+		p.requestIndex, p.requestedAt = o.Revision, o.ChangedAt
 	}
 	o, _ := shared.BackupSchedules.Object(view, scheduleID)
 	s, ok := shared.BackupSchedules.Decode(o)
@@ -130,6 +135,8 @@ func (p *plan) isDefault() bool { return p.revision == 0 }
 // firstDue returns when a backup is due if none counts yet.
 func (p *plan) firstDue(now time.Time) time.Time {
 	switch {
+	case p.requestIndex > 0 && !p.requestedAt.Before(p.changedAt) && !inFuture(p.requestedAt, now):
+		return p.requestedAt
 	case !p.isDefault():
 		return p.changedAt
 	case p.fleet == "", inFuture(p.changedAt, now): // a clock that was ahead must not delay the first backup
@@ -150,7 +157,11 @@ func (p *plan) dueAfter(last *result, now time.Time) time.Time {
 	if last.Destination != p.destination() || inFuture(last.At, now) {
 		return time.Time{}
 	}
-	return last.At.Add(-p.offset).Truncate(p.interval).Add(p.offset + p.interval)
+	due := last.At.Add(-p.offset).Truncate(p.interval).Add(p.offset + p.interval)
+	if p.isRequested(last) && p.requestedAt.Before(due) {
+		return p.requestedAt
+	}
+	return due
 }
 
 func inFuture(t, now time.Time) bool { return t.Sub(now) > clockTolerance }

@@ -39,7 +39,7 @@ type worker struct {
 
 	standbySince time.Time // zero unless this node is the standby
 
-	revision uint64 // of the schedule to which the backoff applies
+	revision uint64 // of the schedule or request to which the backoff applies
 	backoff  time.Duration
 	retryAt  time.Time // by the monotonic clock; zero unless the last attempt has failed
 }
@@ -48,8 +48,8 @@ func newWorker(n *feature.Node) *worker { return &worker{node: n, space: diskSpa
 
 func (w *worker) run(ctx context.Context) error {
 	return reconcile.Loop{
-		Node: w.node, Kinds: []string{shared.BackupSchedules.Name()}, Reconcile: w.round, Deadline: stallTimeout + time.Minute,
-		Every: checkEvery,
+		Node: w.node, Kinds: []string{shared.BackupSchedules.Name(), requests.Name()}, Reconcile: w.round,
+		Deadline: stallTimeout + time.Minute, Every: checkEvery,
 	}.Run(ctx)
 }
 
@@ -75,8 +75,8 @@ func (w *worker) round(ctx context.Context) (time.Duration, error) {
 		stored.Node = w.node.ID
 		w.last = &stored
 	}
-	if w.revision != p.revision {
-		w.revision, w.backoff = p.revision, 0
+	if revision := max(p.revision, p.requestIndex); w.revision != revision {
+		w.revision, w.backoff = revision, 0
 		if w.last.Error != "" { // the admin may have fixed the cause
 			w.retryAt = time.Now()
 		}
@@ -126,6 +126,9 @@ func (w *worker) untilDue(p *plan, rank int) time.Duration {
 	}
 	now := w.node.Now()
 	stagger := time.Duration(rank) * min(p.interval/60, time.Minute)
+	if p.isRequested(w.last) { // the admin waits for it
+		stagger = 0
+	}
 	return max(p.dueAfter(w.last, now).Add(stagger).Sub(now), time.Until(w.standbySince.Add(sealKeyTime)), 0)
 }
 

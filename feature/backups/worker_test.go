@@ -5,6 +5,8 @@ import (
 	"context"
 	"errors"
 	"io"
+	"net/http"
+	"net/http/httptest"
 	"os"
 	"path/filepath"
 	"slices"
@@ -17,6 +19,8 @@ import (
 
 	"github.com/palisade/palisade/agent/kit/feature"
 	"github.com/palisade/palisade/fsm"
+	"github.com/palisade/palisade/httpapi"
+	"github.com/palisade/palisade/httpapi/api"
 	"github.com/palisade/palisade/httpapi/apitest"
 	"github.com/palisade/palisade/internal/node/backup"
 	"github.com/palisade/palisade/internal/state/objects/shared"
@@ -188,6 +192,49 @@ func TestBackupsFollowTheScheduleAcrossRestarts(t *testing.T) {
 		f.start()
 		f.wantFiles("Jan 2 03h", "Jan 3 03h", "Jan 9 00h")
 		f.wantState(overview.BackupsOK, "")
+	})
+}
+
+// request asks for a backup as the web page does.
+func (f *fixture) request(wantStatus int) {
+	f.t.Helper()
+	s, err := httpapi.New(api.Options{Backend: f.fleet, Version: "test", Routes: routes(f.now, f.home.Folder)})
+	if err != nil {
+		f.t.Fatal(err)
+	}
+	r, w := httptest.NewRequest(http.MethodPost, schedulePath+"/run", nil), httptest.NewRecorder()
+	r.Header.Set("Authorization", "Bearer "+apitest.Tokens()["root"])
+	if s.Handler().ServeHTTP(w, r); w.Code != wantStatus {
+		f.t.Fatalf("the request is answered with %d %s, want %d", w.Code, w.Body, wantStatus)
+	}
+	pass(time.Second)
+}
+
+func TestARequestCausesOneBackup(t *testing.T) {
+	withNewFleet(t, func(f *fixture) {
+		f.request(http.StatusNoContent) // before the fleet is an hour old
+		f.wantFiles("Jan 1 00h")
+		pass(time.Hour)
+		f.stop()
+		f.request(http.StatusNoContent)
+		if due := f.monitor.status().DueAt; due.After(f.now()) {
+			t.Errorf("after a request, the next backup is due at %v", due)
+		}
+		f.start()
+		pass(3 * time.Hour)
+		f.wantFiles("Jan 1 00h", "Jan 1 01h", "Jan 1 03h")
+
+		f.full.Store(true)
+		f.request(http.StatusNoContent)
+		pass(2 * time.Hour)
+		f.wantState(overview.BackupsOverdue, "is too full")
+		f.full.Store(false)
+		f.request(http.StatusNoContent) // it does not wait for the next retry
+		f.wantState(overview.BackupsOK, "")
+
+		f.schedule.Off = true
+		f.store()
+		f.request(http.StatusConflict)
 	})
 }
 

@@ -2002,7 +2002,7 @@ export interface components {
             state: "waiting" | "sent" | "failed";
             subject?: string;
             /** @enum {string} */
-            topic: "incident" | "decision" | "block" | "problem" | "report" | "exemption" | "volume" | "customer" | "move";
+            topic: "incident" | "decision" | "block" | "problem" | "report" | "exemption" | "volume" | "customer" | "move" | "test";
         };
         ListedNetwork: {
             actor: string;
@@ -4079,7 +4079,7 @@ export const listedAnswerStateValues: ReadonlyArray<FlattenedDeepRequired<compon
 export const listedHostRoleValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedHost"]["role"]> = ["back", "front"];
 export const listedHostStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedHost"]["state"]> = ["invited", "ready", "paused", "silent", "leaving", "gone"];
 export const listedMessageStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedMessage"]["state"]> = ["waiting", "sent", "failed"];
-export const listedMessageTopicValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedMessage"]["topic"]> = ["incident", "decision", "block", "problem", "report", "exemption", "volume", "customer", "move"];
+export const listedMessageTopicValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedMessage"]["topic"]> = ["incident", "decision", "block", "problem", "report", "exemption", "volume", "customer", "move", "test"];
 export const listedRecipeDirectionValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedRecipe"]["direction"]> = ["both", "in", "out"];
 export const listedRecipeKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedRecipe"]["kind"]> = ["drop", "reject", "limit", "ports", "redirect", "gate"];
 export const listedRecipeRate_unitValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["ListedRecipe"]["rate_unit"]> = ["mbit", "kbit", "pps"];

@@ -152,6 +152,7 @@ export const kinds: Record<string, Text> = {
   app_version: ['app version', 'версии приложения'],
   app_volume: ['app volume', 'тома приложения'],
   app_web: ['web settings for apps', 'веб-настроек приложений'],
+  'backup-request': ['request for a backup', 'запроса резервной копии'],
   'backup-result': ['backup result', 'результата резервного копирования'],
   'backup-schedule': ['backup schedule', 'расписания резервных копий'],
   billing: ['billing rate limit', 'лимита биллинга'],

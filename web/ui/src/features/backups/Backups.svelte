@@ -13,6 +13,7 @@
   import { fleet } from '../../lib/state.svelte';
   import { bytes } from '../../lib/text';
   import type { BackupStatus } from '../../lib/types';
+  import { ui } from '../../lib/ui.svelte';
   import { checklistTexts } from '../checklist/texts';
   import DownloadDialog from './DownloadDialog.svelte';
   import ScheduleDialog from './ScheduleDialog.svelte';
@@ -22,11 +23,12 @@
   const live = new Live((signal) => get<BackupStatus>('/v1/backup-status', undefined, { signal }), refresh);
   const status = $derived(live.value);
   const looks = { off: 'warn', pending: 'pending', ok: 'ok', failing: 'bad', overdue: 'bad' };
-  let dialog = $state<'' | 'schedule' | 'stop' | 'download'>('');
+  let dialog = $state<'' | 'schedule' | 'stop' | 'download' | 'now'>('');
   const onclose = () => (dialog = '');
   const revision = $derived(status?.revision ?? 0);
   const stop = (key: string) =>
     send('PUT', '/v1/backup-schedule', { ...status?.schedule, off: true }, { key, revision, create: !revision });
+  const backUp = (key: string) => send('POST', '/v1/backup-schedule/run', undefined, { key }).then(() => ui.say(texts.requested));
   const isOn = $derived(status?.state !== 'off');
 </script>
 
@@ -37,6 +39,7 @@
       {#if status}<span class="badge {looks[status.state]}">{checklistTexts().states[status.state]}</span>{/if}
     </h1>
     {#if status}
+      {#if isOn}<Do scope="admin" onclick={() => (dialog = 'now')}>{texts.now}</Do>{/if}
       <Do scope="admin" onclick={() => (dialog = 'download')}>{texts.download}</Do>
       {#if isOn}<Do scope="admin" onclick={() => (dialog = 'stop')}>{texts.stop}</Do>{/if}
       <Do scope="admin" look="main" onclick={() => (dialog = 'schedule')}>{isOn ? texts.edit : texts.schedule}</Do>
@@ -48,7 +51,7 @@
   {/if}
   {#if live.error}<Problem error={live.error} again={() => live.soon()} />{:else if !status}<Loading />{/if}
   {#if status?.schedule && isOn}
-    {@const { every, keep, folder, max_percent: percent } = status.schedule}
+    {@const { every, at, keep, folder, recipients, max_percent: percent } = status.schedule}
     <div class="panel">
       <dl class="facts body">
         <dt>{texts.last}</dt>
@@ -57,12 +60,18 @@
           <dd><Time at={status.due_at} /></dd>{/if}
         {#if every}<dt>{texts.every}</dt>
           <dd>{every}</dd>{/if}
+        {#if at}<dt>{texts.at}</dt>
+          <dd>{at}</dd>{/if}
         {#if keep}<dt>{texts.keep}</dt>
           <dd>{texts.perNode(keep)}</dd>{/if}
         {#if percent}<dt>{texts.maxPercent}</dt>
           <dd>{percent}</dd>{/if}
         {#if folder}<dt>{texts.folder}</dt>
           <dd><Name text={folder} max={200} mono /></dd>{/if}
+        <dt>{texts.yourKeys}</dt>
+        <dd data-keys={recipients.length}>
+          {#each recipients as key, i (i)}<p><Name text={key} max={70} mono /></p>{:else}<span class="warn">{texts.noKey}</span>{/each}
+        </dd>
       </dl>
     </div>
   {:else if status}
@@ -95,4 +104,6 @@
 </div>
 {#if status && dialog === 'schedule'}<ScheduleDialog {status} {onclose} />
 {:else if dialog === 'download'}<DownloadDialog recipients={status?.schedule?.recipients ?? []} {onclose} />
+{:else if dialog === 'now'}
+  <Ask title={texts.now} word={texts.now} run={backUp} {onclose}><p>{texts.nowAbout(status?.schedule?.keep ?? 1)}</p></Ask>
 {:else if dialog === 'stop'}<Ask title={texts.stop} word={texts.stop} danger run={stop} {onclose}><p>{texts.stopAbout}</p></Ask>{/if}

@@ -2,25 +2,26 @@
   // Changes the backup schedule, and turns backups on.
   import { untrack } from 'svelte';
   import Ask from '../../components/forms/Ask.svelte';
-  import { send } from '../../lib/api';
+  import { FormError, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import type { BackupStatus } from '../../lib/types';
   import { parseRecipients } from './key';
   import KeyField from './KeyField.svelte';
   import { backupTexts } from './texts';
-  let { status, onclose }: { status: BackupStatus; onclose: () => void } = $props();
+  let { status, needsKey = false, onclose }: { status: BackupStatus; needsKey?: boolean; onclose: () => void } = $props();
   const texts = $derived(backupTexts());
   const original = untrack(() => status);
   const form = $state({ every: '1d', at: '03:00', keep: 7, folder: '/var/backups/palisade', max_percent: 100, ...original.schedule });
   let keys = $state(original.schedule?.recipients?.join('\n') ?? '');
   function save(key: string) {
     const recipients = keys.trim() ? parseRecipients(keys) : [];
+    if (needsKey && !recipients.length) throw new FormError(texts.keyNeeded);
     const body = { ...form, every: form.every.trim(), at: form.at.trim(), folder: form.folder.trim(), recipients, off: false };
     return send('PUT', '/v1/backup-schedule', body, { key, revision: original.revision ?? 0, create: !original.revision });
   }
 </script>
 
-<Ask title={original.state === 'off' ? texts.schedule : texts.edit} word={t().common.save} run={save} {onclose}>
+<Ask title={original.state === 'off' ? texts.schedule : needsKey ? texts.addKey : texts.edit} word={t().common.save} run={save} {onclose}>
   <p>{texts.ownKey}</p>
   <KeyField bind:value={keys} required={false} />
   <div class="columns">

@@ -1,5 +1,5 @@
 <script lang="ts">
-  // Opens the schedule from the checklist, which does not have its present values.
+  // Opens the schedule from the checklist, which does not have its present values. If backups are on, the checklist asks for a key.
   import Problem from '../../components/common/Problem.svelte';
   import { get } from '../../lib/api';
   import { Live } from '../../lib/live.svelte';
@@ -10,5 +10,5 @@
   const live = new Live((signal) => get<BackupStatus>('/v1/backup-status', undefined, { signal }), { since: () => fleet.rev.objects });
 </script>
 
-{#if live.value}<ScheduleDialog status={live.value} {onclose} />
+{#if live.value}<ScheduleDialog status={live.value} needsKey={live.value.state !== 'off'} {onclose} />
 {:else if live.error}<Problem error={live.error} again={() => live.soon()} />{/if}
