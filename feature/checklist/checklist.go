@@ -57,12 +57,8 @@ func advice(view *fsm.View) []overview.SetupAdvice {
 	for _, stored := range shared.BackupSchedules.All(view) {
 		schedule = stored
 	}
-	switch {
-	case schedule.Off:
+	if schedule.Off {
 		add("no_backups", "Backups are turned off", "palisade backup schedule --on")
-	case len(schedule.Recipients) == 0: // the fleet can't see whether the files are copied
-		add("no_backup_copy", "Backups are lost with their voters: add a key of your own, and copy them elsewhere",
-			"palisade backup schedule --help")
 	}
 	if !notifiesStaff(view, "problem") {
 		add("no_problem_notifications", "Nobody is notified of problems", "palisade notify --help")
@@ -86,6 +82,10 @@ func advice(view *fsm.View) []overview.SetupAdvice {
 	if len(shared.OwnPrefixes(view)) == 0 {
 		add("no_own_networks", "Your own networks are not listed; abuse reports and addresses from billing need them",
 			"palisade network set --help")
+	}
+	if !schedule.Off && len(schedule.Recipients) == 0 { // the fleet can't see whether the files are copied
+		add("no_backup_copy", "Only the node that made a backup can restore it: add a key of your own, and copy the files elsewhere",
+			"palisade backup schedule --help")
 	}
 	if possibleVoters(view) < 3 {
 		add("few_nodes", "With fewer than three voters, one failed node can stop all changes", "palisade join-token create")

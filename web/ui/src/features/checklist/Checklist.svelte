@@ -1,5 +1,5 @@
 <script lang="ts">
-  // The open incidents, the state of backups, and what the set-up still lacks.
+  // The state of backups, and what the set-up still lacks.
   import Later from '../../components/common/Later.svelte';
   import { get } from '../../lib/api';
   import { language } from '../../lib/i18n.svelte';
@@ -35,12 +35,6 @@
   <section class="panel">
     <header><h2>{texts.title}</h2></header>
     <dl class="body facts">
-      <dt>{texts.incidents}</dt>
-      <dd data-open-incidents>
-        {#if checklist.error}{texts.unknown}
-        {:else if checklist.value?.open_incidents}<a href="/incidents">{texts.open(checklist.value.open_incidents)}</a>
-        {:else if checklist.value}{texts.noneOpen}{/if}
-      </dd>
       <dt><a href="/backups">{texts.backups}</a></dt>
       <dd data-backups={backups.value?.state}>
         {#if backups.error}{texts.unknown}

@@ -1,5 +1,5 @@
 <script lang="ts">
-  // What the set-up still lacks, each item with the button that opens its form.
+  // What the set-up still lacks, each item with the button that opens its form. Items with the same form share a line.
   import Do from '../../components/forms/Do.svelte';
   import { fleet } from '../../lib/state.svelte';
   import type { Checklist } from '../../lib/types';
@@ -7,13 +7,18 @@
   import { checklistTexts } from './texts';
   const { advice, onopen }: { advice: Checklist['advice']; onopen: (code: string) => void } = $props();
   const texts = $derived(checklistTexts());
+  const sharing = (a: Checklist['advice'][number]) => advice.filter((b) => b === a || (forms[a.code] && forms[b.code] === forms[a.code]));
 </script>
 
 <ul>
-  {#each advice as a (a.code)}
+  {#each advice.filter((a) => sharing(a)[0] === a) as a (a.code)}
     {@const form = forms[a.code]}
     <li>
-      <span>{texts.advice[a.code] ?? a.text}</span>
+      <span
+        >{sharing(a)
+          .map((b) => texts.advice[b.code] ?? b.text)
+          .join('. ')}</span
+      >
       {#if form}<Do look="small" scope="admin" onclick={() => onopen(a.code)}>{texts.buttons[form.button]}</Do>
       {:else if a.code === 'no_customer_addresses'}<a class="btn small" href="/accounts">{texts.enterAddresses}</a>
       {:else}<code class="muted">{a.command}</code>{/if}
@@ -29,7 +34,9 @@
     align-items: baseline;
     justify-content: space-between;
     gap: 4px 12px;
-    max-width: 720px;
+  }
+  span {
+    flex: 1 1 280px;
   }
   li + li {
     margin-top: 8px;

@@ -4,9 +4,6 @@ import { language, type Lang } from '../../lib/i18n.svelte';
 const en = {
   title: 'Checklist',
   unknown: 'Unknown',
-  incidents: 'Incidents',
-  open: (n: number) => `${n} open`,
-  noneOpen: 'None open',
   backups: 'Backups',
   states: { off: 'Turned off', pending: 'Pending', ok: 'On schedule', failing: 'Failing', overdue: 'Overdue' },
   last: (time: string) => `Last: ${time}`,
@@ -32,9 +29,6 @@ const en = {
 const ru: typeof en = {
   title: 'Контрольный список',
   unknown: 'Неизвестно',
-  incidents: 'Инциденты',
-  open: (n) => `Открыто: ${n}`,
-  noneOpen: 'Открытых нет',
   backups: 'Резервные копии',
   states: { off: 'Отключены', pending: 'Ожидается копия', ok: 'По расписанию', failing: 'Ошибка', overdue: 'Не созданы в срок' },
   last: (time) => `Последняя: ${time}`,
@@ -44,7 +38,7 @@ const ru: typeof en = {
   advice: {
     unconfirmed_credentials: 'После восстановления токены или пользователи не допускаются, пока root не подтвердит или не удалит их',
     no_backups: 'Резервное копирование отключено',
-    no_backup_copy: 'Резервные копии пропадут вместе с узлами: добавьте свой ключ и копируйте их в другое место',
+    no_backup_copy: 'Копию может восстановить только создавший её узел: добавьте свой ключ и копируйте файлы в другое место',
     no_problem_notifications: 'Никто не получает уведомлений о проблемах',
     no_incident_notifications: 'Сотрудники не получают уведомлений об атаках и нарушениях',
     no_customer_mail: 'Клиенты не получают писем об ограничениях',
