@@ -96,15 +96,18 @@ func TestSlowAnAddressOfAFlowIsKeptOutAndLetIn(t *testing.T) {
 	b.click("Save")
 	f.Passing(packets)
 
-	ban := client.BlockRequest{Target: client.Target{Prefix: "198.18.0.0/24"}, Reason: "attack"}
-	if _, err := api.AddBlock(t.Context(), ban, client.Write{Wait: true}); err != nil {
-		t.Fatal(err)
+	for _, prefix := range []string{"198.18.0.0/24", "198.18.0.0/25"} {
+		ban := client.BlockRequest{Target: client.Target{Prefix: prefix}, Reason: "attack"}
+		if _, err := api.AddBlock(t.Context(), ban, client.Write{Wait: true}); err != nil {
+			t.Fatal(err)
+		}
 	}
 	f.Silent(packets, time.Now())
 	b.go_("/vms/" + id(t, l, "guest3")) // without the rows of the last capture
 	act("drop", "Let it in")
 	b.until("the exemption can be saved", `document.querySelector('dialog[open] [type=submit]:not([aria-disabled])')`)
 	b.click("Save")
+	b.until("one sentence says when both bans return", `document.querySelectorAll('.toasts [data-planned="2"] a').length === 1`)
 	f.Passing(packets)
 	b.fitsPhone("the VM's page with flows")
 	b.quiet()

@@ -23,6 +23,11 @@ export interface Toast {
 /** How long an action can be undone with one click, in ms. */
 const undoMs = 15_000;
 
+/** What a message is about. An outcome shows the present state of its subject, so two about the same one would read the same. */
+function topicOf({ text, written }: Pick<Toast, 'text' | 'written'>): string {
+  return written ? JSON.stringify((written.subject ? [written.subject] : written.blocks).map((b) => b.target)) : text;
+}
+
 /** Dialogs and messages that are shown on top of every page. */
 class Ui {
   /** Set while the block dialog is open: its target, if there is one, and the values of its fields. */
@@ -62,7 +67,7 @@ class Ui {
   private show(content: Omit<Toast, 'id' | 'until'>, ms: number): Toast {
     const id = this.next++;
     const toast: Toast = { ...content, id, until: Date.now() + ms };
-    this.toasts = [...this.toasts.slice(-3), toast];
+    this.toasts = [...this.toasts.filter((x) => topicOf(x) !== topicOf(toast)).slice(-2), toast];
     setTimeout(() => this.drop(id), ms);
     return toast;
   }

@@ -109,7 +109,10 @@
   const causes = $derived.by(() => {
     if (!details || !settled || inDoubt) return [];
     const all = [...details.active.map((c) => ({ c, planned: false })), ...details.planned.map((c) => ({ c, planned: true }))];
-    return all.filter(({ c, planned }) => planned || c.source !== 'all_vms');
+    const lines = all
+      .filter(({ c, planned }) => planned || c.source !== 'all_vms')
+      .map(({ c, planned }) => ({ block: c.block, text: causeText(c, planned), end: c.ends === 'person' ? '' : endText(c) }));
+    return [...new Map(lines.map((l) => [l.text + l.end, l])).values()]; // several blocks can have the same sentence
   });
   /** The verdict on one VM or address names its blocks already. */
   const listed = $derived(details && !subject?.target.account ? stillBlocked.filter((v) => v.why) : stillBlocked);
@@ -130,8 +133,8 @@
         <strong><bdi><Unbroken text={headline} /></bdi></strong>
         {#if watch.took && !brief && !inDoubt}({span(watch.took, t().time.units)}){/if}
       </p>
-      {#each causes.slice(0, maxCauses) as { c, planned }, i (i)}
-        <p><a href={href('blacklist', c.block)}>{causeText(c, planned)}</a> {c.ends === 'person' ? '' : endText(c)}</p>
+      {#each causes.slice(0, maxCauses) as cause, i (i)}
+        <p><a href={href('blacklist', cause.block)}>{cause.text}</a> {cause.end}</p>
       {/each}
       {#if causes.length > maxCauses}<p>{t().needs.more(causes.length - maxCauses)}</p>{/if}
       {#each keptOut.slice(0, maxCauses) as filter (filter.block)}

@@ -5,9 +5,12 @@
   import Outcome from '../blocks/Outcome.svelte';
   import Undo from '../forms/Undo.svelte';
   import Unbroken from '../common/Unbroken.svelte';
+  // The page gets this much room at its end, so that nothing stays hidden behind the messages.
+  let height = $state(0);
+  $effect(() => document.documentElement.style.setProperty('--toasts', `${height}px`));
 </script>
 
-<div class="toasts" role="log" aria-live="polite" aria-label={t().common.messages}>
+<div class="toasts" role="log" aria-live="polite" aria-label={t().common.messages} bind:clientHeight={height}>
   {#each ui.toasts as x (x.id)}
     <div class="notice {x.written ? 'outcome' : x.kind}">
       {#if x.written}<div class="grow"><Outcome {...x.written} brief /></div>
@@ -18,11 +21,17 @@
 </div>
 
 <style>
-  .toasts { position: fixed; z-index: 60; right: 16px; bottom: 16px; width: min(400px, calc(100vw - 24px)); display: flex; flex-direction: column; gap: 8px; }
+  /* They are on the left, because the buttons of rows and panels are on the right. */
+  .toasts { position: fixed; z-index: 60; left: calc(var(--rail) + 24px); bottom: 16px; width: min(520px, 100vw - 24px); display: flex; flex-direction: column; gap: 8px; }
   .notice { box-shadow: var(--shadow); }
-  .outcome { flex-wrap: wrap; justify-content: flex-end; padding: 6px; background: var(--surface); }
-  .outcome > .grow { flex-basis: 100%; max-height: 40vh; overflow-y: auto; }
+  .outcome { align-items: center; gap: 6px; padding: 6px; background: var(--surface); }
+  .outcome > .grow { max-height: 40vh; overflow-y: auto; }
   /* One message is enough: the dialog has the same outcome and the same button. */
   :global(body:has(dialog[open] [data-outcome])) .outcome { display: none; }
-  @media (max-width: 640px) { .toasts { right: 12px; bottom: 70px; } }
+  @media (max-width: 640px) {
+    .toasts { left: 12px; bottom: 62px; }
+    .outcome { flex-wrap: wrap; justify-content: flex-end; }
+    .outcome > .grow { flex-basis: 100%; max-height: 25vh; }
+    .outcome:has(~ .outcome) { display: none; } /* there is room for only one */
+  }
 </style>
