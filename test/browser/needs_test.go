@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"github.com/palisade/palisade/deploy/fleet"
+	"github.com/palisade/palisade/test/rig"
 )
 
 // TestSlowMailIsClosedForAllButOne closes a port for all VMs and exempts an account. Then a form must not overwrite a colleague's quota,
@@ -19,7 +20,8 @@ func TestSlowMailIsClosedForAllButOne(t *testing.T) {
 	palisade(t, l, "vm", "set", "guest1", "--owner", "acme")
 	b := open(t, l, "node-1")
 	b.login("admin")
-	b.until("the menu is short", `document.querySelectorAll('.rail a').length <= 10`)
+	const adminPages = `['/backups', '/access', '/audit'].filter(to => document.querySelector('.rail [href="' + to + '"]')).join()`
+	b.until("the menu is short", `document.querySelectorAll('.rail a').length <= 13 && `+adminPages+` === '/backups,/access,/audit'`)
 	b.click("Blocks")
 	b.click("Blocks on all VMs")
 	b.click("Close a port for all")
@@ -42,6 +44,7 @@ func TestSlowMailIsClosedForAllButOne(t *testing.T) {
 		b.until("it is refused", `document.querySelector('dialog[open] .notice.bad')`)
 		b.click("Cancel")
 	}
+	b.changeThresholds(l)
 	b.click("Activity")
 	b.until("the time line has both", says("[data-moment=quota]", "acme was set to 3 TB")+" && "+says("[data-moment=exception]", "acme"))
 	b.visit("/audit")
@@ -49,8 +52,15 @@ func TestSlowMailIsClosedForAllButOne(t *testing.T) {
 	b.until("a quota's row links to its account", `[...document.querySelectorAll('tr')].some(r =>
 		r.innerText.includes('traffic quota') && r.querySelector('a[href="/accounts/acme"]'))`)
 
+	callAPI(t, l, "PUT", "/v1/users/ann", map[string]any{"scope": "viewer", "password": password, "change_password": true})
+	b.click("Users")
+	b.click("Edit ann")
+	b.until("the form shows that she must choose a password", `document.querySelector('#u-change:checked:disabled')`)
+	b.click("Cancel")
+
 	colleague := open(t, l, "node-1")
 	colleague.login("operator")
+	colleague.until("an operator has neither users nor the audit", adminPages+` === '/backups'`)
 	b.visit("/")
 	report := func(text string) {
 		t.Helper()
@@ -68,4 +78,21 @@ func TestSlowMailIsClosedForAllButOne(t *testing.T) {
 	report("Another one guesses passwords.")
 	colleague.until("the line is back", says(unseen, "2 abuse reports wait"))
 	b.quiet()
+}
+
+// changeThresholds replaces one own threshold of the account acme, whose page is open, by another.
+func (b *tab) changeThresholds(l *rig.Rig) {
+	const own = `[...document.querySelectorAll('dialog [data-own=true]')]
+		.map(e => e.dataset.threshold + e.querySelector('input').value).join()`
+	palisade(b.t, l, "incident", "thresholds", "scan=7")
+	palisade(b.t, l, "incident", "thresholds", "--account", "acme", "mail=5000")
+	b.click("Thresholds")
+	b.until("only the account's own value has a field", own+` === 'mail5000' && document.querySelectorAll('dialog input').length === 1`)
+	b.clickOn("[data-threshold=mail] button")
+	b.clickOn("[data-threshold=scan] button")
+	b.click("Save")
+	b.until("it is saved", noDialog)
+	b.click("Thresholds")
+	b.until("the other one is its own now", own+` === 'scan7' && `+says("[data-threshold=mail]", "100 connections/min"))
+	b.click("Cancel")
 }

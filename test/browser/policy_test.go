@@ -61,8 +61,7 @@ func TestAProposalIsPutInForce(t *testing.T) {
 	}
 	f.Passing(others)
 
-	b.until("the recommended policy is shown as the fleet has it", says("[data-ready=spam]", "tcp/25")+" && !"+
-		says("[data-ready=spam]", "30s"))
+	b.until("the policy is not offered again", `document.querySelector('[data-ready]') && !document.querySelector('[data-ready=spam]')`)
 	b.click("Add a policy")
 	b.write("#p-name", "strict")
 	b.js(`(document.querySelector('dialog input[value=mail]').click(), true)`, new(bool))

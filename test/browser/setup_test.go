@@ -54,8 +54,13 @@ func TestSlowAnAdminNeedsNoTerminal(t *testing.T) {
 	b.rebindService(l)
 	b.admitDebtors()
 
-	b.click("Nodes")
 	b.click("Backups")
+	b.until("it has the start time and the key", says("main dl", "03:00")+` && document.querySelector('[data-keys="1"]')`)
+	const files = `[...document.querySelectorAll('[data-backup] td:last-child')].map(e => e.innerText)`
+	b.until("each voter has a backup", `(window.files = `+files+`).filter(f => f.includes('.age')).length === 3`)
+	b.click("Back up now")
+	b.confirm("Back up now")
+	b.until("each voter has a new one", noDialog+" && "+files+`.every(f => !window.files.includes(f))`)
 	b.downloadBackup(key)
 	b.click("Edit schedule")
 	b.replace("#backup-folder", filepath.Join(l.Dir(), "not", "mounted")+kb.Enter)
@@ -79,6 +84,8 @@ func (b *tab) followProblem() {
 // completeChecklist uses the form of each item, and returns the file with the secret key of the backups.
 func (b *tab) completeChecklist(l *rig.Rig) (key string) {
 	b.click("Set up backups")
+	b.confirm("Save")
+	b.until("the dialog asks for the key", says("dialog", "no other machine can restore"))
 	key = b.saved("Create a key")
 	b.clickOn("#backup-key-stored")
 	b.replace("#backup-folder", filepath.Join(l.Dir(), "backups")+kb.Enter)
@@ -105,7 +112,7 @@ func (b *tab) completeChecklist(l *rig.Rig) (key string) {
 	b.write("#c-given", hook+kb.Enter)
 
 	b.click("Choose policies")
-	b.click("Enable: Spam")
+	b.click("Enable spam")
 	b.click("Close")
 	b.click("Protect a network")
 	b.write("#block-target", "198.51.100.0/24")

@@ -293,12 +293,11 @@ func TestSlowAReadyPolicyIsSwitchedOn(t *testing.T) {
 	b.visit("/policies")
 	b.until("it says what it would have done", says("[data-ready=spam]", "In the last 7 days"))
 	b.job("to switch a policy on", 1, func() {
-		b.click("Enable: Spam")
-		b.until("it is on", `document.querySelector('[data-ready=spam][data-on=true]')`)
+		b.click("Enable spam")
+		b.until("it is on", says("[data-policies]", "spam")+` && !document.querySelector('[data-ready=spam]')`)
 	})
-	b.click("Disable: Spam")
-	b.until("it says what is lost", says("dialog", "This deletes the policy"))
-	b.click("Disable")
+	b.click("Delete spam")
+	b.confirm("Delete")
 	b.until("it is off", `document.querySelector('[data-ready=spam][data-on=false]')`)
 	b.quiet()
 }

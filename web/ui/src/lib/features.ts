@@ -11,7 +11,7 @@ export interface Feature {
   scope: PageScope;
   /** The entry of the menu after which it comes: a page of pages.ts, or another feature. */
   after: string;
-  /** The page whose entry of the menu it shares. The menu has at most ten entries. */
+  /** The page whose entry of the menu it shares. Without one, it has an entry of its own. */
   under?: string;
   /** The key that opens its page when it is pressed after g. */
   letter?: string;

@@ -3,8 +3,9 @@ import { allAttacks, isHeldBack, quotas, reported } from './incidentKinds';
 import { groupProblems, type NodeProblem as Problem, type ProblemGroup } from './problems';
 import type { Due, FixedClaim, Listed, PolicyResponse, SeenMark } from './types';
 
-/** An alert on the overview. Its key is the same in every browser, and its level grows when it gets worse. since is in ms. */
-export type Line = { key: string; level: number; urgent: boolean; since?: number } & (
+/** An alert on the overview. Its key is the same in every browser, and its level grows when it gets worse. since is in ms.
+ * related are other incidents about the same abuse. */
+export type Line = { key: string; level: number; urgent: boolean; since?: number; related?: { id: string; kind: string }[] } & (
   | { kind: 'reports'; count: number }
   | { kind: 'fixed'; claim: FixedClaim }
   | { kind: 'incident'; incident: Listed }
@@ -41,10 +42,32 @@ function rankOf(line: Line): number {
 }
 
 /** A proposal is urgent if its incident is measured, and no gate holds it back yet. */
-function proposalLine(response: PolicyResponse, incidents: Listed[]): Line {
+function proposalLine(response: PolicyResponse, incidents: Listed[]): IncidentLine {
   const gated = incidents.some((i) => i.id === response.incident && isHeldBack(i));
   const urgent = !gated && !reported.includes(response.kind) && !quotas.includes(response.kind);
   return { kind: 'proposal', key: `proposal:${response.incident}`, level: 0, urgent, response };
+}
+
+type IncidentLine = Extract<Line, { kind: 'incident' | 'proposal' }>;
+
+const subjectOf = (l: IncidentLine) => (l.kind === 'incident' ? l.incident : { ...l.response, id: l.response.incident });
+
+/**
+ * Makes one line of a VM's abuse and the case that reports it. The abuse leads, unless only the case has a proposal.
+ * A case has the kind of the abuse after report_, and report_flood stands for all outgoing floods.
+ */
+function mergeCases(lines: IncidentLine[]): Line[] {
+  const cases = lines.filter((l) => reported.includes(subjectOf(l).kind));
+  const merged = new Set<Line>();
+  for (const line of cases) {
+    const { vm, kind } = subjectOf(line);
+    const measured = vm && lines.find((l) => subjectOf(l).vm === vm && `report_${subjectOf(l).kind.replace(/.+_out$/, 'flood')}` === kind);
+    if (!measured) continue;
+    const [first, second] = line.kind === 'proposal' && measured.kind === 'incident' ? [line, measured] : [measured, line];
+    Object.assign(first, { urgent: measured.urgent, level: first.level + second.level, related: [...(first.related ?? []), subjectOf(second)] });
+    merged.add(second);
+  }
+  return lines.filter((l) => !merged.has(l));
 }
 
 /** Returns the lines, the most urgent first. An incident that a block stops needs nobody. A customer's word hides no measured one. */
@@ -55,8 +78,10 @@ export function linesOf(from: { problems: Problem[]; incidents: Listed[]; propos
   const unconfirmed = from.due.filter((d) => d.what === 'unconfirmed');
   return [
     ...reportCodes.flatMap((code) => reportLines(from.problems, code)),
-    ...(from.proposals ?? []).map((a) => proposalLine(a, from.incidents)),
-    ...incidents.map((i): Line => ({ kind: 'incident', key: `incident:${i.id}`, level: levelOf(i), urgent: !i.case && !isHeldBack(i), incident: i })),
+    ...mergeCases([
+      ...(from.proposals ?? []).map((a) => proposalLine(a, from.incidents)),
+      ...incidents.map((i): IncidentLine => ({ kind: 'incident', key: `incident:${i.id}`, level: levelOf(i), urgent: !i.case && !isHeldBack(i), incident: i })),
+    ]),
     ...from.claims.map((claim): Line => ({ kind: 'fixed', key: `fixed:${claim.id}`, level: seconds(claim.at), urgent: false, claim })),
     ...unconfirmed.map((due): Line => ({ kind: 'unconfirmed', key: `unconfirmed:${due.block.id}`, level: 0, urgent: false, due })),
     ...groupProblems(problems).map((group): Line => {

@@ -36,11 +36,11 @@ const central: (Place & { nav: Exclude<Central, 'explain' | 'missing'> })[] = [
   { nav: 'accounts', to: '/accounts', icon: 'user', scope: 'billing' },
   { nav: 'vms', to: '/vms', icon: 'vms', scope: 'billing' },
   { nav: 'traffic', to: '/traffic', icon: 'pulse', scope: 'viewer', under: 'vms' },
-  { nav: 'audit', to: '/audit', icon: 'audit', scope: 'auditor', under: 'timeline' },
   { nav: 'nodes', to: '/nodes', icon: 'nodes', scope: 'viewer' },
+  { nav: 'access', to: '/access', icon: 'access', scope: 'metrics' },
+  { nav: 'audit', to: '/audit', icon: 'list', scope: 'auditor' },
   { nav: 'settings', to: '/settings', icon: 'settings', scope: 'infrastructure' },
   { nav: 'messages', to: '/messages', icon: 'mail', scope: 'operator', under: 'settings' },
-  { nav: 'access', to: '/access', icon: 'access', scope: 'metrics', under: 'settings' },
 ];
 
 /** Returns an entry of the menu, and behind it the features that follow it. */
@@ -58,11 +58,13 @@ export const entryOf = (nav: Nav): Nav => places.find((p) => p.nav === nav)?.und
 /** Returns the pages of an entry of the menu that the user may open. */
 export const pagesOf = (entry: Nav): Place[] => places.filter((p) => (p.under ?? p.nav) === entry && mayVisit(p.scope));
 
-/** Returns the menu: for each entry, the first page that the user may open. */
-export const menu = (): Place[] => places.filter((p) => !p.under).flatMap((p) => pagesOf(p.nav).slice(0, 1));
+/** Returns the menu: for each entry, the first page that the user may open. One's own account alone is in the header's menu. */
+export const menu = (): Place[] =>
+  places.filter((p) => !p.under && (p.nav !== 'access' || fleet.sees('auditor'))).flatMap((p) => pagesOf(p.nav).slice(0, 1));
 
 /** Returns the name of a page in the menu. */
 export function title(nav: Nav, length?: 'short'): string {
+  if (nav === 'access' && !fleet.sees('auditor')) return t().user.mine;
   const feature = features.find((f) => f.name === nav);
   if (feature) {
     const texts = own(feature.texts.en);

@@ -4,12 +4,12 @@
   import Sessions from '../components/access/Sessions.svelte';
   import Tokens from '../components/access/Tokens.svelte';
   import Users from '../components/access/Users.svelte';
-  import { t } from '../lib/i18n.svelte';
+  import { title } from '../lib/pages';
   import { fleet } from '../lib/state.svelte';
 </script>
 
 <div class="page">
-  <div class="title"><h1>{t().nav.access}</h1></div>
+  <div class="title"><h1>{title('access')}</h1></div>
   <MyAccount />
   {#if fleet.sees('auditor')}
     <Users />

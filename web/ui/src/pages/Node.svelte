@@ -18,6 +18,7 @@
   import Unbroken from '../components/common/Unbroken.svelte';
   import { get, path, send } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
+  import { nodeTexts } from '../texts/nodes';
   import { Live } from '../lib/live.svelte';
   import { href } from '../lib/router.svelte';
   import { fleet } from '../lib/state.svelte';
@@ -70,7 +71,7 @@
     {/if}
     {#if n.problem}<div class="notice warn"><Icon name="warn" /><Said text={n.problem} /></div>{/if}
     {#if n.state === 'drained' && n.needed_for_quorum}<p class="notice bad"><Icon name="warn" />{drainTexts().needed}</p>{/if}
-    {#if n.state === 'drained' && vms.length}<p class="notice warn"><Icon name="info" /><span>{t().nodes.stillThere(n.vms)}</span></p>{/if}
+    {#if n.state === 'drained' && vms.length}<p class="notice warn"><Icon name="info" /><span>{nodeTexts().stillThere(n.vms)}</span></p>{/if}
     {#if n.needed_by?.length}<p class="notice {n.state === 'drained' ? 'warn' : ''}" data-needed><Icon name="move" /><span>{t().links.needed} {#each n.needed_by.slice(0, 50) as v, i (v)}{i ? ', ' : ''}<a href={href('vms', v)}><Name text={v} /></a>{/each}{#if n.needed_by.length > 50} +{n.needed_by.length - 50}{/if}</span></p>{/if}
     <div class="cols">
       <section class="panel">
@@ -104,10 +105,10 @@
     {:else if act === 'undrain'}<Ask title={t().nodes.undrain} word={t().nodes.undrain} run={(key) => change('undrain', key)} onclose={() => (act = '')}><p>{t().nodes.undrainAsk}</p></Ask>
     {:else if act === 'retire'}
       <Ask title={t().nodes.retireTitle(n.name || n.id)} word={t().nodes.retire} danger run={(key) => change('retire', key, { force })} onclose={() => (act = '')}>
-        <p>{t().nodes.retireAsk(n.vms)}</p>
+        <p>{nodeTexts().retireAsk(n.vms)}</p>
         <p>{consequences().retire}</p>
         {@render neededBy(n.needed_by ?? [])}
-        {#if n.state !== 'drained' || n.needed_by?.length}<label class="check"><input type="checkbox" name="force" bind:checked={force} />{t().nodes.retireForce}</label>{/if}
+        {#if n.state !== 'drained' || n.needed_by?.length}<label class="check"><input type="checkbox" name="force" bind:checked={force} />{nodeTexts().retireForce}</label>{/if}
       </Ask>
     {/if}
   {/if}

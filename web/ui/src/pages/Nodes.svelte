@@ -15,6 +15,7 @@
   import UpToDate from '../components/nodes/UpToDate.svelte';
   import { get, path, send } from '../lib/api';
   import { language, t } from '../lib/i18n.svelte';
+  import { nodeTexts } from '../texts/nodes';
   import { href, router } from '../lib/router.svelte';
   import { nodeCells } from '../lib/rowCells';
   import { fleet, readPages } from '../lib/state.svelte';
@@ -79,7 +80,7 @@
       {#if shown.length > limit}<p class="foot"><button type="button" class="btn small" onclick={() => (limit += 200)}>{t().common.more}</button> <span class="muted small">{t().common.shown(String(limit), String(shown.length))}</span></p>{/if}
     </section>
     {#if fleet.nodes.length < 3}
-      <p class="notice"><Icon name="info" /><span>{t().nodes.few(fleet.nodes.length)}</span></p>
+      <p class="notice"><Icon name="info" /><span>{nodeTexts().few(fleet.nodes.length)}</span></p>
     {/if}
     {#if fleet.sees('infrastructure')}<Routers /><RecordPanel />{/if}
     {#if error}<Problem {error} />{/if}
@@ -103,7 +104,7 @@
         </dl>
       </section>
     {/if}
-    {#if ca?.since && !ca.since.settled && fleet.sees('admin')}<div class="notice warn"><Icon name="warn" /><div class="grow stack"><span>{t().nodes.unsettled}</span><Copy text={`palisade settle ${ca.epoch}`} /></div></div>{/if}
+    {#if ca?.since && !ca.since.settled && fleet.sees('admin')}<div class="notice warn"><Icon name="warn" /><div class="grow stack"><span>{nodeTexts().unsettled}</span><Copy text={`palisade settle ${ca.epoch}`} /></div></div>{/if}
   {/if}
 </div>
 {#if adding}<JoinToken onclose={() => (adding = false)} />{/if}

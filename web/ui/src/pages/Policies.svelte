@@ -23,6 +23,7 @@
   const live = new Live((signal) => get<Policies>('/v1/policies', undefined, { signal }), { since: () => fleet.rev.objects });
   let edit = $state.raw<{ policy: Policy | null; revision: number } | null>(null);
   let gone = $state.raw<Policy | null>(null);
+  const unused = $derived(live.value?.recommended?.filter((r) => !live.value?.items.some((p) => p.name === r.name)) ?? []);
   const looks = { tell: '', propose: 'warn', act: 'accent' } as const;
 </script>
 
@@ -41,7 +42,7 @@
           <thead><tr><th>{t().access.name}</th><th>{t().policies.on}</th><th>{t().policies.mode}</th><th>{t().policies.what}</th><th><span class="sr">{t().common.actions}</span></th></tr></thead>
           <tbody>{#each live.value.items as p (p.name)}
             <tr>
-              <td data-label={t().access.name}><strong><Name text={p.name} max={40} /></strong></td>
+              <td class="name" data-label={t().access.name}><strong><Name text={p.name} max={40} /></strong></td>
               <td data-label={t().policies.on}><div><bdi>{scopeText(p)}</bdi><HiddenBy overlaps={p.hidden_by} hidden={p.hidden} /></div></td>
               <td data-label={t().policies.mode}><span class="badge {looks[p.mode]}">{t().policies.modes[p.mode]}</span></td>
               <td data-label={t().policies.what}><span>{#if p.min_duration}{detection().lasting(p.min_duration)}<br />{/if}{#each p.steps ?? [] as s, i (i)}{#if i}<br />{/if}<bdi>{stepText(s)}</bdi>{:else}–{/each}{#if p.trial}<br /><span class="small muted">{t().policies.trial}</span>{/if}{#if p.warning && !p.hidden}<br /><span class="warn small"><Name text={p.warning} max={300} /></span>{/if}</span></td>
@@ -54,9 +55,13 @@
         </table></div>
       {:else}<Empty icon="shield" title={t().policies.none}>{t().policies.noneMore}</Empty>{/if}
     </section>
-    <Ready items={live.value.items} ready={live.value.recommended ?? []} again={() => live.soon()} />
+    {#if unused.length}<Ready items={live.value.items} ready={unused} again={() => live.soon()} />{/if}
     <Responses />
   {/if}
   {#if edit}<PolicyDialog policy={edit.policy} revision={edit.revision} added={live.value?.steps ?? []} onclose={() => (edit = null)} ondone={() => live.soon()} />
   {:else if gone}<Ask title={t().common.deleteTitle(visible(gone.name, 40))} word={t().common.delete} danger run={(key) => send('DELETE', path('policies', gone!.name), undefined, { key }).then(() => live.soon())} onclose={() => (gone = null)}><p>{t().policies.deleteAsk}</p></Ask>{/if}
 </div>
+
+<style>
+  @media (min-width: 901px) { .name { min-width: 17ch; } }
+</style>

@@ -62,9 +62,9 @@
         </table></div>
       {/if}
     </section>
-    <Uplinks of={traffic.uplinks} />
     <p class="small muted">{t().traffic.how(traffic.vms.length, traffic.all, traffic.step)}</p>
     {#if traffic.uncounted.length}<p class="notice"><Icon name="info" /><span>{t().traffic.uncounted(traffic.uncounted.length)} <bdi>{visible(traffic.uncounted[0]!.why, 160)}</bdi></span></p>{/if}
+    <Uplinks of={traffic.uplinks} />
   {/if}
   <DropsPanel path="/v1/drops" choose />
 </div>

@@ -180,7 +180,7 @@
                 <div>{short(address)}{#if !n && v.addresses.length > 2}{' '}<span class="muted">+{v.addresses.length - 2}</span>{/if}</div>
               {/each}
             </div>
-            <div role="cell" class="c-state">{#if v.blocked || v.restriction.verdict === 'planned'}<span class="narrow"><Restriction of={v.restriction} brief /></span> {/if}<span class="badge {look(v)}" class:spare={v.blocked && !['lost', 'gone', 'migrating'].includes(v.state)}>{t().vmStates[v.state]}</span></div>
+            <div role="cell" class="c-state">{#if v.blocked || v.restriction.verdict === 'planned'}<span class="narrow"><Restriction of={v.restriction} brief /></span> {/if}<span class="badge {look(v)}" class:spare={(v.blocked || v.restriction.verdict === 'planned') && !['lost', 'gone', 'migrating'].includes(v.state)}>{t().vmStates[v.state]}</span></div>
             <div role="cell" class="c-node"><Name text={v.node} max={24} />{#if v.destination}{' '}<span class="move">→ <Name text={v.destination} max={20} /></span>{/if}</div>
             <div role="cell" class="c-owner">{#if v.owner}<a href={href('accounts', v.owner)}><AccountName id={v.owner} label={v.owner_label} /></a>{/if}</div>
             <div role="cell" class="c-holds"><Restriction of={v.restriction} /></div>

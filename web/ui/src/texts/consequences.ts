@@ -18,7 +18,6 @@ const en = {
   retire: 'If the node is reachable, it deletes its keys and customer data. While it runs, it keeps enforcing the blocks that it has.',
   wiped: 'This node has deleted its keys and customer data.',
   notWiped: 'This node’s disk may still have keys and customer data. Erase the disk, or run "palisade keys rotate".',
-  disablePolicy: 'This deletes the policy, with any changes that you have made. Enabling it again starts from the defaults.',
 };
 
 const ru: typeof en = {
@@ -38,7 +37,6 @@ const ru: typeof en = {
   retire: 'Если узел доступен, он удалит свои ключи и данные клиентов. Пока он работает, прежние блокировки на нём действуют.',
   wiped: 'Узел удалил свои ключи и данные клиентов.',
   notWiped: 'На диске узла могли остаться ключи и данные клиентов. Сотрите диск или выполните palisade keys rotate.',
-  disablePolicy: 'Политика удалится вместе с вашими изменениями. При новом включении она получит исходные настройки.',
 };
 
 const all: Record<Lang, typeof en> = { en, ru };

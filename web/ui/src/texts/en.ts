@@ -19,8 +19,8 @@ export const en = {
   nav: {
     label: 'Pages', skip: 'Skip to content', more: 'More', keys: 'Shortcuts: ?',
     bans: 'Bans',
-    overview: 'Overview', accounts: 'Accounts', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Notifications', blacklist: 'Blocks', allVMs: 'Blocks on all VMs', nodes: 'Nodes', audit: 'Audit log', access: 'Access', settings: 'Settings', explain: 'Test a packet', missing: 'Not found',
-    short: { bans: 'Bans', overview: 'Overview', accounts: 'Accounts', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Notifications', blacklist: 'Blocks', allVMs: 'Blocks on all VMs', nodes: 'Nodes', audit: 'Audit log', access: 'Access', settings: 'Settings' },
+    overview: 'Overview', accounts: 'Accounts', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Notifications', blacklist: 'Blocks', allVMs: 'Blocks on all VMs', nodes: 'Nodes', audit: 'Audit log', access: 'Users', settings: 'Settings', explain: 'Test a packet', missing: 'Not found',
+    short: { bans: 'Bans', overview: 'Overview', accounts: 'Accounts', vms: 'VMs', traffic: 'Traffic', incidents: 'Incidents', policies: 'Policies', messages: 'Notifications', blacklist: 'Blocks', allVMs: 'On all VMs', nodes: 'Nodes', audit: 'Audit log', access: 'Users', settings: 'Settings' },
   },
   missing: { title: 'Page not found', go: 'Go to the overview' },
   notAllowed: { title: (scope: string) => `Your role is ${scope}`, scrape: 'A monitoring system reads /metrics with a token of its own: an admin makes it with palisade token create NAME --role metrics.' },
@@ -54,7 +54,7 @@ export const en = {
   keys: {
     title: 'Keyboard shortcuts',
     list: [
-      ['/ Ctrl+K', 'Search for VMs, pages, or actions such as block guest3 mail 1d'], ['b', 'Block something, or the VM or account of the page'], ['Ctrl+Enter', 'Press the main button of a dialog'], ['g o', 'Overview'], ['g u', 'Accounts'], ['g v', 'VMs'], ['g f', 'Traffic'], ['g i', 'Incidents'], ['g p', 'Policies'], ['g m', 'Notifications'], ['g b', 'Blocks'], ['g s', 'Schedule'], ['g n', 'Nodes'], ['g a', 'Audit log'], ['g c', 'Access'], ['g t', 'Settings'],
+      ['/ Ctrl+K', 'Search for VMs, pages, or actions such as block guest3 mail 1d'], ['b', 'Block something, or the VM or account of the page'], ['Ctrl+Enter', 'Press the main button of a dialog'], ['g o', 'Overview'], ['g u', 'Accounts'], ['g v', 'VMs'], ['g f', 'Traffic'], ['g i', 'Incidents'], ['g p', 'Policies'], ['g m', 'Notifications'], ['g b', 'Blocks'], ['g s', 'Schedule'], ['g n', 'Nodes'], ['g a', 'Audit log'], ['g c', 'Users'], ['g t', 'Settings'],
       ['g e', 'Test a packet'], ['↑ ↓ Enter', 'Move in the table of VMs, open one'], ['Esc', 'Close'], ['?', 'Show shortcuts'],
     ] as [string, string][],
   },
@@ -273,7 +273,7 @@ export const en = {
     uncounted: (n: number) => `${n} ${plural(n, 'VM', 'VMs')} can’t be counted:`,
   },
   incidents: {
-    expected: 'expected', thresholds: 'Thresholds', thresholdsMore: 'From these values on, traffic is an incident. 0 switches a kind off.',
+    expected: 'expected', thresholds: 'Thresholds',
     title: 'Incidents', one: 'Incident', kind: 'Type', peak: 'Peak', began: 'Started', ended: 'Ended', goesOn: 'active', over: 'ended', lasted: 'Duration', threshold: 'Threshold',
     state: 'Status', states: { '': 'All', open: 'Active', ended: 'Ended' }, search: 'VM, account or id', anyKind: 'Any type', groups: { attacks: 'Attacks on a VM', abuses: 'Abuse by a VM', quotas: 'Traffic above a threshold', reported: 'Reported abuse' } as Record<string, string>,
     none: 'No matching incidents', empty: 'No incidents', emptyMore: 'Nodes watch the traffic of their VMs. Attacks on a VM and abuse by one appear here by themselves.',
@@ -309,14 +309,9 @@ export const en = {
     } as Record<string, string>,
   },
   policies: {
-    ready: 'Recommended policies', readyNames: { spam: 'Spam', 'floods-from-us': 'Outgoing floods', 'attacks-on-us': 'Incoming attacks' } as Record<string, string>, on_: 'Enable', off: 'Disable', isOn: 'enabled',
-    lastWeek: (n: number) => (n ? `In the last 7 days it would have blocked ${n} ${plural(n, 'VM', 'VMs')}.` : 'In the last 7 days it would have blocked nothing.'),
     policy: 'Policy', answer: 'Response to an incident', add: 'Add a policy', none: 'No policies yet', noneMore: 'Incidents are listed, and you decide. A policy proposes blocks, or applies them automatically.',
     on: 'Incidents', anyIncident: 'Any incident', onHint: 'None chosen: any attack or abuse that is measured. Traffic above a threshold and reports count only if they are chosen.', whom: 'Applies to', whoms: { all: 'All VMs', vm: 'One VM', account: 'One account' }, whoHint: 'Name or id',
     mode: 'Mode', modes: { tell: 'Monitor only', propose: 'Require approval', act: 'Automatic' } as Record<string, string>,
-    modeHints: {
-      tell: 'The incident is listed, and no other policy responds to it. Use this to exempt a VM.', propose: 'The blocks are proposed here and on the overview, where you can approve them.', act: 'The blocks are applied automatically, on all nodes, within seconds.',
-    } as Record<string, string>,
     attackedPorts: 'Attacked ports', parameter: 'Parameter', what: 'Blocks', block: 'Block', addStep: 'Add escalation step', goesOnFor: 'If still active after', afterTime: (s: string) => `After ${s}:`,
     deadline: 'Deadline for the customer', trial: 'When the customer says that it is fixed, lift the blocks until the abuse returns', onTrial: 'On trial: the customer says that it is fixed.',
     steps: { drop: 'Cut off', abused: 'Close the abused ports', gate: 'Gate: known clients first', limit: 'Limit to', ports: 'Close ports', sources: 'Drop the attackers', synproxy: 'SYN proxy', reject: 'Reject', redirect: 'Redirect' } as Record<string, string>,
@@ -334,16 +329,14 @@ export const en = {
   record: { title: 'SQL database', database: 'Database', writes: 'connected', away: 'unreachable', written: 'Rows written', waiting: 'Rows queued', lost: 'Rows lost' },
   nodes: {
     node: 'Node', role: 'Role', state: 'Status', zone: 'Zone', vms: 'VMs', kernel: 'Rules', clock: 'Clock', certificate: 'Certificate', version: 'Version', healthy: 'healthy', unhealthy: 'unhealthy', here: 'this node', search: 'Search nodes', add: 'Add a node',
-    few: (n: number) => `With ${n} ${plural(n, 'node', 'nodes')} the fleet can lose none and still decide. With three it can lose one: add a node.`,
     joins: 'Join tokens', joinStates: { open: 'open', used: 'used', expired: 'expired' }, fleet: 'Fleet', fleetId: 'Fleet ID', epoch: 'Epoch', since: { recover: 'since a recovery at', restore: 'since a restore at' }, formed: 'Created', ca: 'Certificate authorities',
-    unsettled: 'Since the recovery, kernels keep blocks that the fleet does not know any more. Check them, then let the nodes remove them:', about: 'Node', addresses: 'Addresses', page: 'Web console', applied: 'Sync status', heard: 'Last contact', joined: 'Joined', vmsHere: 'VMs on this node',
-    drain: 'Drain', drainTitle: (n: string) => `Drain ${n}?`, undrain: 'Return to service', undrainAsk: 'It may vote again.', stillThere: (n: number) => `${n} ${plural(n, 'VM is', 'VMs are')} still there. Migrate them before you shut the node down.`,
+    about: 'Node', addresses: 'Addresses', page: 'Web console', applied: 'Sync status', heard: 'Last contact', joined: 'Joined', vmsHere: 'VMs on this node',
+    drain: 'Drain', drainTitle: (n: string) => `Drain ${n}?`, undrain: 'Return to service', undrainAsk: 'It may vote again.',
     remote: 'Remote node', remoteMeans: 'never votes, keeps no file replicas',
-    retire: 'Retire', retireTitle: (n: string) => `Retire ${n} permanently?`, retireAsk: (n: number) => `Its certificate is refused everywhere from now on, and its id is never used again.${n ? ` The ${n} ${plural(n, 'VM', 'VMs')} last seen there will be marked lost.` : ''} To take part again it must join under a new id.`, retireForce: 'It is permanently gone: retire it although it was not drained, or VMs elsewhere need it',
+    retire: 'Retire', retireTitle: (n: string) => `Retire ${n} permanently?`,
   },
   join: {
-    title: 'Add a node', intro: 'A join token admits one node, once. It pins the fleet’s certificate authority, so that the new node can’t be fooled.', node: 'Only for the node', nodeHint: 'Empty: any node id.', zoneHint: 'Rack, room or site. Voters are spread over zones.', ttl: 'Valid for', create: 'Create token',
-    run: 'Install the package on the new machine, then run as root:', command: 'Command', once: 'It is shown once and expires', waiting: 'Waiting for the node …', joined: (n: string) => `${n} has joined.`,
+    title: 'Add a node', node: 'Only for the node', ttl: 'Valid for', create: 'Create token',
   },
   audit: {
     columns: { actor: 'Actor', action: 'Action', object: 'Object', outcome: 'Result' },
@@ -351,8 +344,8 @@ export const en = {
     ok: (n: string) => `The audit log is intact: ${n} records verified.`, broken: 'The integrity check failed.', range: (a: number, b: number, node: string) => `Records ${a} to ${b} on ${node}, head`, gaps: (n: number) => `${n} ${plural(n, 'gap', 'gaps')}`,
   },
   access: {
-    mine: 'You', name: 'Name', since: 'Since', expires: 'Expires', from: 'From', used: 'Last used', current: 'current', end: 'End', by: 'By', created: 'Created', create: 'Create', password: 'Change the password', old: 'Old password', new: 'New password', passwordHint: 'At least 12 characters.', keepPassword: 'Empty: it stays. A new one ends all sessions of the user.', mustChange: 'Must choose another password at the next login', lastLogin: 'Last login', onlyFrom: 'Allowed addresses', onlyFromHint: 'Addresses and networks; empty: from anywhere.',
-    users: 'Users', addUser: 'Add a user', noUsers: 'No users', noUsersMore: 'People log in here with a password; programs use tokens.', deleteUser: (n: string) => `Delete ${n}?`, deleteUserAsk: 'All sessions of the user end at once, on every node.',
+    mine: 'You', name: 'Name', since: 'Since', expires: 'Expires', from: 'From', used: 'Last used', current: 'current', end: 'End', by: 'By', created: 'Created', create: 'Create', password: 'Change the password', old: 'Old password', new: 'New password', passwordHint: 'At least 12 characters.', lastLogin: 'Last login', onlyFrom: 'Allowed addresses', onlyFromHint: 'Addresses and networks; empty: from anywhere.',
+    users: 'Users', addUser: 'Add a user', noUsers: 'No users', deleteUser: (n: string) => `Delete ${n}?`, deleteUserAsk: 'All sessions of the user end at once, on every node.',
     tokens: 'API tokens', addToken: 'Create a token', noTokens: 'No tokens', noTokensMore: 'Give each program a token of its own, with the narrowest role.', deleteToken: (n: string) => `Delete the token ${n}?`, deleteTokenAsk: 'Whoever uses it is refused at once, on every node.', expired: 'expired', expiresHint: 'Empty: never.', secretTitle: 'Token created', secretOnce: 'It is shown here and never again. Keep it where only its program reads it.',
     sessions: 'Sessions', mySessions: 'Your sessions', noSessions: 'Nobody is logged in with a browser.',
   },
@@ -392,7 +385,7 @@ export const en = {
   needs: {
     quiet: 'No active alerts.', lastIncident: (at: string) => `No incident since ${at}.`, past: 'Activity', more: (n: number) => `and ${n} more`,
     stop: 'Mitigate', look: 'View', nothingNew: 'No new alerts.',
-    mark: 'Acknowledge', unmark: 'Unacknowledge', seen: (n: number) => `${n} acknowledged`,
+    also: 'See also:', mark: 'Acknowledge', unmark: 'Unacknowledge', seen: (n: number) => `${n} acknowledged`,
     seenBy: (who: string) => `Acknowledged by ${who}. The alert returns after a day, or if it gets worse.`,
     reports: (n: number) => `${n} abuse ${plural(n, 'report waits', 'reports wait')} for a decision.`,
     urgentReports: (n: number) => `${n} ${plural(n, 'notice of child abuse waits', 'notices of child abuse wait')} for an admin.`,

@@ -8,13 +8,14 @@
   import { ui } from '../../lib/ui.svelte';
   import Later from '../common/Later.svelte';
   let { id, query = {} }: { /** As PUT /v1/ceilings takes it. */ id: string; query?: Record<string, string> } = $props();
-  let shown = $state.raw<{ stored: unknown; sudden: unknown; whom: string } | null>(null);
+  let shown = $state.raw<{ stored: unknown; own: unknown; sudden: unknown; whom: string } | null>(null);
   async function open() {
     try {
-      const [stored, sudden, vm] = await Promise.all([
-        get('/v1/ceilings', query), get('/v1/ceilings', { ...query, sudden: 'true' }), query.vm ? get<VM>(path('vms', query.vm)) : null,
+      const [stored, own, sudden, vm] = await Promise.all([
+        get('/v1/ceilings', query), get('/v1/ceilings', { ...query, own: 'true' }), get('/v1/ceilings', { ...query, sudden: 'true' }),
+        query.vm ? get<VM>(path('vms', query.vm)) : null,
       ]);
-      shown = { stored, sudden, whom: vm ? vm.name || vm.id : query.account ? accountTitle(query.account) : '' };
+      shown = { stored, own, sudden, whom: vm ? vm.name || vm.id : query.account ? accountTitle(query.account) : '' };
     } catch (e) {
       ui.fail(e);
     }

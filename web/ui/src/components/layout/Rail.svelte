@@ -20,7 +20,7 @@
 
 <nav class="rail" aria-label={t().nav.label}>
   {#each allowed as p (p.nav)}
-    <a href={p.to} aria-current={entryOf(p.nav) === current ? 'page' : undefined} title={title(p.nav)}>
+    <a href={p.to} class:apart={p.nav === 'nodes'} aria-current={entryOf(p.nav) === current ? 'page' : undefined} title={title(p.nav)}>
       <Icon name={p.icon} /><span>{title(p.nav)}</span>
       {#if p.nav === 'incidents' && alarm.open.length}{@render incidents()}
       {:else if counts[p.nav]}<span class="count">{num(counts[p.nav]!, language.lang)}</span>{/if}
@@ -50,6 +50,7 @@
 
 <style>
   .badge { margin-left: auto; padding: 1px 7px; }
+  .apart { margin-top: 14px; } /* the pages from here on are about running the fleet */
   .bottom a { position: relative; }
   .bottom .badge { position: absolute; top: 2px; left: calc(50% + 8px); padding: 0 5px; }
   li .btn { width: 100%; justify-content: flex-start; }

@@ -12,8 +12,8 @@
 {#if pages.length > 1}
   <nav aria-label={title(entryOf(page))}>
     {#each pages as p (p.nav)}
-      <a href={p.to} aria-current={p.nav === page ? 'page' : undefined}>
-        {title(p.nav)}{#if p.nav === 'bans' && bans}{' '}<span class="small num" data-ban-count>{num(bans, language.lang)}</span>{/if}
+      <a href={p.to} title={title(p.nav)} aria-current={p.nav === page ? 'page' : undefined}>
+        {title(p.nav, pages.length > 4 ? 'short' : undefined)}{#if p.nav === 'bans' && bans}{' '}<span class="small num" data-ban-count>{num(bans, language.lang)}</span>{/if}
       </a>
     {/each}
   </nav>
@@ -25,5 +25,5 @@
   a { white-space: nowrap; outline-offset: -2px; }
   a:hover { color: var(--text); text-decoration: none; }
   a[aria-current] { background: var(--surface); border-color: var(--line); color: var(--text); }
-  @media (max-width: 640px) { a { padding-inline: 7px; font-size: .9rem; } }
+  @media (max-width: 640px) { nav { gap: 0; } a { padding-inline: 5px; font-size: .86rem; } }
 </style>

@@ -73,7 +73,7 @@
         {#if health.cpu.cores?.length}
           <ul class="cores" aria-label={healthTexts().cores}>
             {#each health.cpu.cores as c (c.core)}
-              <li><span class="small"><span class="muted">{c.core}</span> <span class="num">{percent(c.busy)}</span>{#if c.packets}<span class="muted num packets">{si(c.packets)}p/s</span>{/if}</span><Meter value={c.busy} part={c.softirq} label={healthTexts().core(c.core, percent(c.busy), percent(c.softirq))} /></li>
+              <li><span class="small"><span class="muted">{healthTexts().one(c.core)}:</span> <span class="num">{percent(c.busy)}</span>{#if c.packets}<span class="muted num packets">{si(c.packets)}p/s</span>{/if}</span><Meter value={c.busy} part={c.softirq} label={healthTexts().core(c.core, percent(c.busy), percent(c.softirq))} /></li>
             {/each}
           </ul>
           <p class="small muted">{healthTexts().how(percent(health.cpu.imbalance))}</p>
@@ -102,6 +102,6 @@
 
 <style>
   .body { display: grid; grid-template-columns: minmax(0, 1fr); gap: 12px; }
-  .cores { display: grid; grid-template-columns: repeat(auto-fill, minmax(150px, 1fr)); gap: 8px 16px; max-height: 260px; overflow-y: auto; }
+  .cores { display: grid; grid-template-columns: repeat(auto-fill, minmax(180px, 1fr)); gap: 8px 16px; max-height: 260px; overflow-y: auto; }
   .packets { float: right; }
 </style>

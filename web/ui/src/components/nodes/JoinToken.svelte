@@ -2,6 +2,7 @@
   // Makes a join token and shows the command that uses it.
   import { path, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
+  import { nodeTexts } from '../../texts/nodes';
   import type { NewJoinToken } from '../../lib/types';
   import Copy from '../common/Copy.svelte';
   import Dialog from '../forms/Dialog.svelte';
@@ -33,14 +34,14 @@
 <Dialog title={t().join.title} {onclose}>
   <div class="stack">
     {#if made}
-      <p>{t().join.run}</p>
-      <Copy label={t().join.command} text={`palisade join ${made.address} --token ${made.token}`} />
-      <p class="small muted">{t().join.once} <Time at={made.expires_at} relative /></p>
-      {#if joined}<p class="notice ok"><Icon name="check" />{t().join.joined(joined.name || joined.id)}</p>{:else}<p class="notice" role="status"><Icon name="pulse" />{t().join.waiting}</p>{/if}
+      <p>{nodeTexts().run}</p>
+      <Copy label={nodeTexts().command} text={`palisade join ${made.address} --token ${made.token}`} />
+      <p class="small muted">{nodeTexts().once} <Time at={made.expires_at} relative /></p>
+      {#if joined}<p class="notice ok"><Icon name="check" />{nodeTexts().joined(joined.name || joined.id)}</p>{:else}<p class="notice" role="status"><Icon name="pulse" />{nodeTexts().waiting}</p>{/if}
     {:else}
-      <p>{t().join.intro}</p>
-      <div class="field"><label for="j-node">{t().join.node}</label><input id="j-node" type="text" maxlength="255" bind:value={node} /><span class="hint">{t().join.nodeHint}</span></div>
-      <div class="field"><label for="j-zone">{t().nodes.zone}</label><input id="j-zone" type="text" maxlength="64" bind:value={zone} /><span class="hint">{t().join.zoneHint}</span></div>
+      <p>{nodeTexts().intro}</p>
+      <div class="field"><label for="j-node">{t().join.node}</label><input id="j-node" type="text" maxlength="255" bind:value={node} /><span class="hint">{nodeTexts().nodeHint}</span></div>
+      <div class="field"><label for="j-zone">{t().nodes.zone}</label><input id="j-zone" type="text" maxlength="64" bind:value={zone} /><span class="hint">{nodeTexts().zoneHint}</span></div>
       <div class="field"><label for="j-ttl">{t().join.ttl}</label><select id="j-ttl" bind:value={ttl}><option value="15m">15 {t().time.units[2]}</option><option value="1h">1 {t().time.units[1]}</option><option value="1d">1 {t().time.units[0]}</option></select></div>
     {/if}
     {#if error}<Problem {error} />{/if}

@@ -21,6 +21,7 @@
   import Name from '../common/Name.svelte';
   import Need from './Need.svelte';
   import NoteField from '../forms/NoteField.svelte';
+  import Related from './Related.svelte';
   import Mitigate from '../policy/Mitigate.svelte';
   import Time from '../common/Time.svelte';
   import Unbroken from '../common/Unbroken.svelte';
@@ -64,6 +65,7 @@
   {:else if line.kind === 'unconfirmed'}
     <strong><bdi><Unbroken text={texts.unconfirmed(visible(nameOf(line.due.block), 40), toTheMinute(line.due.at, language.lang))} /></bdi></strong>
   {/if}
+  <Related to={line.related} />
   {#if mark}<p class="small muted">{texts.seenBy(who(mark.by))}</p>{/if}
   {#snippet buttons()}
     {#if line.kind === 'reports'}{#if fleet.sees('operator')}<a class="btn" href="/reports?result=waiting">{texts.look}</a>{/if}

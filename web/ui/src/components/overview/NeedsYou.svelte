@@ -15,6 +15,7 @@
   import NeedLine from './NeedLine.svelte';
   import Proposal from '../policy/Proposal.svelte';
   import Problem from '../common/Problem.svelte';
+  import Related from './Related.svelte';
   import UpgradeNote from '../nodes/UpgradeNote.svelte';
   let maxLines = $state(8);
   const questions = new Live(async (signal) => {
@@ -43,7 +44,7 @@
 
 {#snippet list(some: Line[])}
   {#each some.slice(0, maxLines) as line (line.key)}
-    {#if line.kind === 'proposal'}<Proposal response={line.response} />
+    {#if line.kind === 'proposal'}<Proposal response={line.response}><Related to={line.related} /></Proposal>
     {:else}<NeedLine {line} mark={markOf(line, marks)} onchange={() => questions.soon()} />{/if}
   {/each}
   {#if some.length > maxLines}<button type="button" class="btn quiet" onclick={() => (maxLines += 50)}>{t().needs.more(some.length - maxLines)}</button>{/if}

@@ -91,7 +91,7 @@
   <fieldset class="field">
     <legend class="label">{t().policies.mode}</legend>
     <div class="seg">{#each modes as m (m)}<label><input type="radio" name="mode" value={m} bind:group={mode} /><span>{t().policies.modes[m]}</span></label>{/each}</div>
-    <span class="hint">{t().policies.modeHints[mode]}</span>
+    <span class="hint">{policyTexts().modeHints[mode]}</span>
   </fieldset>
   {#if mode !== 'tell'}
     {#if measured}

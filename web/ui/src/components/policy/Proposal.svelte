@@ -1,5 +1,6 @@
 <script lang="ts">
   // The steps that a policy proposes for one incident, with the buttons that approve and decline them.
+  import type { Snippet } from 'svelte';
   import { alarm } from '../../lib/alarm.svelte';
   import { newKey, path, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
@@ -13,7 +14,7 @@
   import Do from '../forms/Do.svelte';
   import Name from '../common/Name.svelte';
   import Need from '../overview/Need.svelte';
-  let { response: a }: { response: PolicyResponse } = $props();
+  let { response: a, children }: { response: PolicyResponse; children?: Snippet } = $props();
   const name = $derived(visible(nameOf(a), 40));
   let busy = $state(false);
   async function decline() {
@@ -34,6 +35,7 @@
   <a href={href('incidents', a.incident)}><strong>{kindName(a.kind)}: <Name text={nameOf(a)} max={40} /></strong></a>
   <p class="small">{t().policies.proposes(visible(a.policy, 40))} <bdi>{a.steps.map(stepText).join(' → ')}</bdi></p>
   {#if a.why}<p class="small muted"><Name text={a.why} max={200} /></p>{/if}
+  {@render children?.()}
   {#snippet buttons()}
     <Do look="main" label="{t().policies.accept}: {name}" onclick={() => void mitigate(subjectOf(a))}>{t().policies.accept}</Do>
     <Do look="quiet" {busy} label="{t().policies.decline}: {name}" onclick={() => void decline()}>{t().policies.decline}</Do>

@@ -4,7 +4,6 @@ export const feature: Feature = {
   icon: 'copy',
   scope: 'infrastructure',
   after: 'networks',
-  under: 'nodes',
   page: () => import('./Backups.svelte'),
   texts: { en: { nav: 'Backups' }, ru: () => Promise.resolve({ default: { nav: 'Резервные копии' } }) },
 };

@@ -8,7 +8,7 @@ const en = {
   overdue: 'Overdue',
   ok: 'OK',
   noSyncs: 'No billing system has reported yet',
-  noSyncsAbout: 'Create a token with the role billing under Settings. Your billing system’s module needs it, and the file below.',
+  noSyncsAbout: 'Create a token with the role billing under Users. Your billing system’s module needs it, and the file below.',
   admit: {
     button: 'Admit',
     about: 'First check in billing that they are all in debt. The admission covers nobody else.',
@@ -69,7 +69,7 @@ const ru: typeof en = {
   overdue: 'Нет отчёта в срок',
   ok: 'В порядке',
   noSyncs: 'Отчётов от биллинга ещё нет',
-  noSyncsAbout: 'Создайте в настройках токен с ролью billing. Модулю биллинга нужны этот токен и файл ниже.',
+  noSyncsAbout: 'Создайте в разделе «Пользователи» токен с ролью billing. Модулю биллинга нужны этот токен и файл ниже.',
   admit: {
     button: 'Разрешить',
     about: 'Сначала проверьте в биллинге, что все они должники. На других клиентов разрешение не распространяется.',
