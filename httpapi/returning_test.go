@@ -177,3 +177,11 @@ func TestAVMThatWasAddedByHandIsNotCalledOnline(t *testing.T) {
 		t.Errorf("it is %s", r.Text())
 	}
 }
+
+func TestTimeToPayForAWholeBlockIsAPause(t *testing.T) {
+	d := newHelpDesk(t)
+	d.support("/b1/unblock", `{"duration":"3d"}`)
+	if p := d.verdictOn("vm=web").Details.Planned; len(p) != 1 || !p[0].Paused || p[0].Returns {
+		t.Errorf("the planned causes are %+v", p)
+	}
+}

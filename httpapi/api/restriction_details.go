@@ -55,6 +55,7 @@ func (q *Question) Details(verdict wire.Verdict) *wire.RestrictionDetails {
 	out.Planned = Each(planned[:min(len(planned), maxCauses)], func(s causes.Start) wire.Cause {
 		c := describe(s.Cause, nil)
 		c.Since, c.Returns = s.At, s.Block.State == fsm.BlockActive
+		c.Paused = !c.Returns && (s.Block.Paused() || s.Block.GraceUntil().Equal(s.At))
 		return c
 	})
 	out.More = len(active) - len(out.Active) + len(planned) - len(out.Planned)

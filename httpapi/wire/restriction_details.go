@@ -59,6 +59,7 @@ type Cause struct {
 	Policy       string    `json:"policy,omitempty"`
 	Since        time.Time `json:"since" doc:"When it started, or will start"`
 	Returns      bool      `json:"returns,omitempty" doc:"The block is active for others, and starts for this target when an exemption ends"`
+	Paused       bool      `json:"paused,omitempty" doc:"The whole block waits for the end of a grace period"`
 	Ends         string    `json:"ends" enum:"time,incident,period,person" doc:"time: at ends_at. incident: it is extended while the incident is open. period: with the quota's period, at ends_at. person: when somebody lifts it"`
 	EndsAt       time.Time `json:"ends_at,omitzero"`
 }

@@ -49,7 +49,7 @@ func TestSlowUnblockingStartsWithWhatTheUserLooksAt(t *testing.T) {
 	b.js(`(['whole', 'now'].forEach(v => document.querySelector('dialog input[value=' + v + ']').click()), true)`, new(bool))
 	b.until("the preview names both VMs", says("dialog[open] [data-affected]", "guest1, guest2"))
 	b.until("it warns of the sync", says("dialog[open] [data-reblock=sync]", "7d"))
-	b.click("Grant a grace period")
+	b.click("Give time to pay")
 	b.until("the preview has the grace period", `document.querySelector('dialog [data-unblock=paused]')`)
 	b.confirm("Unblock")
 	b.until("all nodes have it", `document.querySelector('dialog [data-receipts=complete]')`)
@@ -62,4 +62,27 @@ func TestSlowUnblockingStartsWithWhatTheUserLooksAt(t *testing.T) {
 		t.Errorf("after the undo: %+v", got)
 	}
 	b.quiet()
+
+	callAPI(t, l, "PUT", "/v1/users/desk", map[string]string{"scope": "support", "password": password})
+	desk := open(t, l, "node-3")
+	desk.login("desk")
+	desk.giveTimeToPay("/vms/"+id(t, l, "guest1"), unpaid.ID, "excepted")
+	desk.click("Give time to pay " + unpaid.ID)
+	desk.until("more time can be given to the same VM", hasValue("#u-part", id(t, l, "guest1")))
+	desk.giveTimeToPay("/accounts/late-payer", unpaid.ID, "paused")
+	desk.quiet()
+}
+
+// giveTimeToPay presses the button of that name on the page of a VM or an account. action is what the preview must announce.
+func (b *tab) giveTimeToPay(page, block, action string) {
+	b.t.Helper()
+	b.go_(page)
+	b.click("Give time to pay " + block)
+	b.until("the preview has the end", `document.querySelector('dialog [data-unblock=`+action+`]')`)
+	b.confirm("Give time to pay")
+	b.until("the outcome says until when", says("dialog [data-outcome]", "The time to pay ends on"))
+	b.click("Close")
+	b.until("the page speaks of no other block", says("[data-headline]", "Online. The customer has time to pay.")+
+		" && !"+says("[data-verdict]", "scheduled"))
+	b.fitsPhone("time to pay")
 }

@@ -798,6 +798,7 @@ export interface components {
             ends_at?: string;
             incident?: string;
             incident_kind?: string;
+            paused?: boolean;
             policy?: string;
             reason: string;
             returns?: boolean;

@@ -33,7 +33,7 @@ class Ui {
   /** Set while the block dialog is open: its target, if there is one, and the values of its fields. */
   block = $state.raw<{ target?: Target; label?: string; fill?: Partial<BlockForm>; several?: Pasted } | null>(null);
   /** Set while the dialog for lifting a block is open. */
-  lift = $state.raw<{ id: string; shape: Shape; reason: string; state: string; subject: string } | null>(null);
+  lift = $state.raw<{ id: string; shape: Shape; reason: string; state: string; subject: string; timeToPay?: boolean } | null>(null);
   /** Set while the dialog with the steps of a response is open. */
   response = $state.raw<PolicyResponse | null>(null);
   /** The VM or account that the present page is about. The block dialog begins with it. */

@@ -12,6 +12,9 @@ export function causeClause(c: Cause, d: RestrictionDetails): string {
 
 const restricting = (causes: Cause[]) => causes.filter((c) => !c.effect.protects);
 
+/** Whether a planned block only waits for the end of an exemption. */
+const isWaived = (c: Pick<Cause, 'returns' | 'paused'>) => c.returns || c.paused;
+
 /** Whether the subject counts as online although blocks apply: they protect it, or are the hoster's defaults for all VMs. */
 function isUnrestricted(d: RestrictionDetails): boolean {
   return d.state === 'restricted' && !d.more && d.active.length > 0 && restricting(d.active).every((c) => c.source === 'all_vms');
@@ -21,7 +24,7 @@ function isUnrestricted(d: RestrictionDetails): boolean {
 export function lookOf(d: RestrictionDetails, hidden: boolean): string {
   const unblocked = d.running ? 'online' : 'stopped';
   const state = isUnrestricted(d) && !hidden ? unblocked : d.state;
-  if (state === 'online' && restricting(d.planned).length) return 'warn';
+  if (state === 'online' && restricting(d.planned).some((c) => c.source !== 'all_vms' || !c.returns)) return 'warn';
   if (state === 'online') return d.unseen === d.vms ? '' : 'ok';
   return { stopped: '', restricted: 'warn', cut_off: 'blocked', uncertain: 'warn', not_enforced: 'warn' }[state];
 }
@@ -63,8 +66,10 @@ export function headlineOf(d: RestrictionDetails, subject: 'vm' | 'goneVM' | 'ac
     restricted: unrestricted ? [off || online, protection, say(x.defaults, limits)]
       : [x.restricted(clausesOf(limits, d)), protection, off],
   }[d.state];
-  if (restricting(d.planned).length) sentences.push(d.active.length && !unrestricted ? x.anotherPlanned : x.isPlanned);
-  else if (d.planned.length) sentences.push(x.protectionPlanned);
+  const planned = restricting(d.planned);
+  if (planned.some((c) => isWaived(c) && c.reason === 'unpaid')) sentences.push(x.timeToPay);
+  if (!planned.every(isWaived)) sentences.push(d.active.length && !unrestricted ? x.anotherPlanned : x.isPlanned);
+  if (d.planned.length && !planned.length) sentences.push(x.protectionPlanned);
   return sentences.filter(Boolean).join(' ');
 }
 
@@ -72,6 +77,7 @@ export function headlineOf(d: RestrictionDetails, subject: 'vm' | 'goneVM' | 'ac
 export function causeText(c: Omit<Cause, 'block' | 'target' | 'what' | 'vms' | 'ends'>, planned: boolean): string {
   const x = t().verdict;
   const words = wordsFor(c.effect);
+  if (planned && isWaived(c) && !c.effect.protects) return x.waived(c.reason === 'unpaid', withWeekday(c.since, language.lang), clauseOf(c.effect));
   if (planned) return words.planned(reasonOf(c.reason), withWeekday(c.since, language.lang), clauseOf(c.effect));
   const since = toTheMinute(c.since, language.lang);
   if (c.source === 'all_vms') return x.forAll;

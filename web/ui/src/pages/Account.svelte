@@ -101,7 +101,7 @@
         {@const planned = b.state === 'pending'}
         {@const since = (planned ? b.starts_at : b.since) ?? b.created_at}
         <p class="notice row" data-cause={planned ? 'planned' : 'active'}>
-          <a class="grow" href={href('blacklist', b.id)}>{causeText({ source: 'block', effect: b, reason: b.reason, since }, planned)}</a>
+          <a class="grow" href={href('blacklist', b.id)}>{causeText({ source: 'block', effect: b, reason: b.reason, since, paused: !!b.paused }, planned)}</a>
           <Lift id={b.id} shape={b.shape} reason={b.reason} target={b.target} by_support={b.by_support} state={b.state} small />
         </p>
       {/each}

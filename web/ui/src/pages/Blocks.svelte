@@ -198,6 +198,7 @@
       grid-template-columns: 36px minmax(var(--target), 3fr) minmax(156px, 1.4fr) minmax(var(--kind), 1.4fr) var(--time) var(--time) 94px 146px;
     }
     .rows td { overflow: hidden; }
+    .rows td.actions { display: flex; flex-direction: column; align-items: end; gap: 4px; padding-left: 0; }
   }
   @media (max-width: 640px) { .rows tbody tr { contain-intrinsic-block-size: auto 212px; } .tick { position: absolute; right: 12px; top: 10px; width: auto !important; z-index: 1; } .actor { width: auto; } }
   @media (max-width: 640px) {

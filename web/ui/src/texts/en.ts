@@ -402,6 +402,8 @@ export const en = {
     off: { vm: 'The VM is switched off.', goneVM: 'The VM is on no node.', account: 'All its VMs are switched off.' }, noVMs: 'The account has no VMs.',
     cutOff: 'Cut off from the network.', restricted: (what: string) => (what ? `Partly blocked: ${what}.` : 'Partly blocked.'), anotherPlanned: 'Another block is scheduled.', isPlanned: 'A block is scheduled.',
     protected: (what: string) => `Protection is on: ${what}.`, protectionPlanned: 'Protection is scheduled.',
+    timeToPay: 'The customer has time to pay.',
+    waived: (unpaid: boolean, at: string, what: string) => `The ${unpaid ? 'time to pay' : 'exemption'} ends on ${at}. Then ${what}.`,
     keptOut: 'Filters keep it away from some VMs.',
     onSeveral: (what: string) => `${what} for one or more VMs`, onSome: (what: string, n: number, of: number) => `${what} for ${n} of ${of} VMs`,
     uncertain: 'It is not certain whether packets pass.', not_enforced: 'Its blocks have no effect, because its node only watches.',

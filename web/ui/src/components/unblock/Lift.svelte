@@ -1,5 +1,6 @@
 <script lang="ts">
-  // The button that opens the dialog for lifting a block.
+  // The button that opens the dialog for lifting a block. A block for an unpaid bill has a second one, which gives time to pay.
+  import { t } from '../../lib/i18n.svelte';
   import { wordsFor } from '../../lib/restriction';
   import { fleet } from '../../lib/state.svelte';
   import type { Liftable, Shape } from '../../lib/types';
@@ -10,6 +11,10 @@
     Liftable & { id: string; shape: Shape; state?: string; small?: boolean; subject?: string; text?: string } = $props();
   const scope = $derived(fleet.unblockScope({ reason, target, by_support }));
   const word = $derived(text ?? wordsFor({ shape })[at === 'pending' ? 'cancel' : 'lift']);
+  const givesTime = $derived(reason === 'unpaid' && !!(target?.vm ?? target?.account ?? target?.prefix) && fleet.sees('support'));
 </script>
 
-<Do look={small ? 'small' : ''} {scope} label={`${word} ${id}`} onclick={() => (ui.lift = { id, shape, reason, state: at, subject })}><Icon name="unlock" />{word}</Do>
+{#each givesTime ? [true, false] : [false] as timeToPay (timeToPay)}
+  {@const name = timeToPay ? t().unblock.giveTime : word}
+  <Do look={small ? 'small' : ''} {scope} label={`${name} ${id}`} onclick={() => (ui.lift = { id, shape, reason, state: at, subject, timeToPay })}><Icon name={timeToPay ? 'clock' : 'unlock'} />{name}</Do>
+{/each}

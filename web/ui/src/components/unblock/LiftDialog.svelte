@@ -2,7 +2,7 @@
   // Asks what to unblock and when, previews it, and shows the result. It is not part of a page, because the row from which it was opened
   // disappears with the block.
   import { onMount } from 'svelte';
-  import { get, newKey, path, pause, send } from '../../lib/api';
+  import { ApiError, get, newKey, path, pause, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import type { Written } from '../../lib/outcome';
   import { effectOf, reasonOf, wordingOf, wordsFor } from '../../lib/restriction';
@@ -13,6 +13,7 @@
   import { mayPause, missingConfirmation, partOf, UnblockForm, wideKind } from '../../lib/unblockForm.svelte';
   import { offerBlock } from '../../lib/undo';
   import { who } from '../../lib/who';
+  import { liftTexts } from '../../texts/liftDialog';
   import BlockedAttempts from '../incidents/BlockedAttempts.svelte';
   import ConfirmAllVMs from './ConfirmAllVMs.svelte';
   import Dialog from '../forms/Dialog.svelte';
@@ -28,8 +29,8 @@
   import UnblockPreview from './UnblockPreview.svelte';
   import Undo from '../forms/Undo.svelte';
   /** subject is the VM or address that the user was looking at. The block may be on more. */
-  let { id, shape, reason, state: at, subject, onclose }:
-    { id: string; shape: Shape; reason: string; state: string; subject: string; onclose: () => void } = $props();
+  let { id, shape, reason, state: at, subject, timeToPay = false, onclose }:
+    { id: string; shape: Shape; reason: string; state: string; subject: string; timeToPay?: boolean; onclose: () => void } = $props();
   const debounceMs = 150;
   const form = new UnblockForm();
   let block = $state.raw<Block | null>(null);
@@ -46,7 +47,8 @@
   const problem = $derived(block ? form.problem || missingConfirmation([block], typed) : t().common.loading);
   const plain = $derived(form.when === 'now' && !form.partial);
   const words = $derived(wordsFor({ shape }));
-  const word = $derived(at === 'pending' && plain ? words.cancel : words.lift);
+  const give = $derived(t().unblock.giveTime);
+  const word = $derived(timeToPay ? give : at === 'pending' && plain ? words.cancel : words.lift);
   const would = $derived(preview?.would.block);
   const reblock = $derived((done?.blocks[0] ?? would)?.reblock);
 
@@ -58,11 +60,16 @@
     const b = await get<Block>(path('blocks', id), undefined, { signal });
     const wholeName = b.target.account ?? b.target.list ?? b.target.prefix;
     if (subject && subject !== wholeName && wideKind(b.target) && mayPause(b)) {
-      const tried = await dryRun({ only: partOf(subject), duration: '1m' }, signal).catch(() => null);
+      // Support may not shorten a VM's time to pay, so that refusal also shows that the VM is a part of the target.
+      const isPart = await dryRun({ only: partOf(subject), duration: '1m' }, signal).then(
+        ({ would }) => !!would.block || would.problem?.code === 'forbidden',
+        (e: unknown) => e instanceof ApiError && e.code === 'forbidden',
+      );
       form.partial = true;
-      form.part = tried?.would.block ? subject : '';
+      form.part = isPart ? subject : '';
       if (b.reason === 'unpaid') form.when = 'grace';
     }
+    if (timeToPay) form.when = 'grace';
     block = b;
   }
 
@@ -109,7 +116,7 @@
   }
 </script>
 
-<Dialog title={words.liftTitle} {onclose}>
+<Dialog title={timeToPay ? give : words.liftTitle} {onclose}>
   <div class="stack">
     {#if block}
       <p data-lift-target><strong><TargetName target={block.target} name={block.vm_name} label={block.target_label} gone={block.target_gone} /></strong></p>
@@ -119,7 +126,7 @@
       <Outcome {...done} {began} />
     {:else if block}
       <BlockedAttempts blocks={[id]} />
-      <UnblockChoices {block} {form} />
+      <UnblockChoices {block} {form} asksWhen={!timeToPay} />
       <NoteField bind:value={note} />
       <h3>{t().unblock.preview}</h3>
       {#if plain}<p>{block.since ? words.liftAsk(reasonOf(reason)) : words.cancelAsk}</p>{/if}
@@ -135,10 +142,10 @@
         <Icon name="warn" />
         <div class="grow stack">
           <p>
-            {(reblock.by === 'sync' ? t().unblock.reblock : words.returns)(who(reblock.actor))}
-            {#if canGrant && reblock.max_grace}{t().unblock.maxGrace(reblock.max_grace)}{/if}
+            {(reblock.by === 'sync' ? liftTexts().reblock : words.returns)(who(reblock.actor))}
+            {#if canGrant && reblock.max_grace}{liftTexts().maxGrace(reblock.max_grace)}{/if}
           </p>
-          {#if canGrant}<p><button type="button" class="btn small" onclick={() => (form.when = 'grace')}>{t().unblock.grant}</button></p>{/if}
+          {#if canGrant}<p><button type="button" class="btn small" onclick={() => (form.when = 'grace')}>{reason === 'unpaid' ? give : liftTexts().grant}</button></p>{/if}
         </div>
       </div>
     {/if}
@@ -149,7 +156,7 @@
     <button type="button" class="btn" onclick={onclose}>{t().common.close}</button>
     {#if !done}
       <Do look="main" scope={fleet.unblockScope(block ?? { reason })} {busy} why={problem} onclick={unblock}>
-        <Icon name="unlock" />{word}
+        <Icon name={timeToPay ? 'clock' : 'unlock'} />{word}
       </Do>
     {/if}
   {/snippet}

@@ -5,9 +5,10 @@
   import { fleet } from '../../lib/state.svelte';
   import type { Block } from '../../lib/types';
   import { mayPause, wideKind, type UnblockForm } from '../../lib/unblockForm.svelte';
+  import { liftTexts } from '../../texts/liftDialog';
   import TimeField from '../forms/TimeField.svelte';
-  let { block, form }: { block: Block; form: UnblockForm } = $props();
-  const texts = $derived(t().unblock);
+  let { block, form, asksWhen }: { block: Block; form: UnblockForm; asksWhen: boolean } = $props();
+  const texts = $derived(liftTexts());
   const staff = $derived(mayPause(block));
   const wide = $derived(staff ? wideKind(block.target) : '');
   const offered = $derived({ now: true, at: !form.partial && !fleet.isSupport, grace: staff });
@@ -40,16 +41,18 @@
     </div>
   {/if}
 {/if}
-<fieldset class="field">
-  <legend class="label">{texts.when}</legend>
-  <div class="seg">
-    {#each choices as when (when)}
-      <label><input type="radio" name="unblock-when" value={when} bind:group={form.when} /><span>{texts.choices[when]}</span></label>
-    {/each}
-  </div>
-</fieldset>
+{#if asksWhen}
+  <fieldset class="field">
+    <legend class="label">{texts.when}</legend>
+    <div class="seg">
+      {#each choices as when (when)}
+        <label><input type="radio" name="unblock-when" value={when} bind:group={form.when} /><span>{texts.choices[when]}</span></label>
+      {/each}
+    </div>
+  </fieldset>
+{/if}
 {#if form.when === 'at'}
   <TimeField id="u-at" label={wordsFor(block).liftAt} time={form.at} />
 {:else if form.when === 'grace'}
-  <TimeField id="u-until" label={texts.until} time={form.until} />
+  <TimeField id="u-until" label={t().unblock.until} time={form.until} />
 {/if}

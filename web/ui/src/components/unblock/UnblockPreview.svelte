@@ -6,12 +6,13 @@
   import { nameOf, num, visible } from '../../lib/text';
   import { withWeekday } from '../../lib/time';
   import type { Block, Impact } from '../../lib/types';
+  import { liftTexts } from '../../texts/liftDialog';
   import Icon from '../common/Icon.svelte';
   import Restriction from '../blocks/Restriction.svelte';
   import StillBlocked from './StillBlocked.svelte';
   let { block, impact, onclose }: { block: Block; impact?: Impact | undefined; onclose: () => void } = $props();
   const maxNames = 8;
-  const texts = $derived(t().unblock);
+  const texts = $derived(liftTexts());
   const time = (at = '') => withWeekday(at, language.lang);
 
   const summary = $derived.by(() => {
