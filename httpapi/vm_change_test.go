@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"slices"
 	"strings"
 	"testing"
@@ -127,4 +128,18 @@ func TestOnlyAdminsGrantLongExemptions(t *testing.T) {
 		d.want("staff POST /v1/exemptions", "{"+fields+"}", status)
 		d.want("root POST /v1/exemptions?dry_run=true", "{"+fields+"}", 200, "!problem")
 	}
+}
+
+func TestADeclarationNamesTheAddressesOfOtherCustomers(t *testing.T) {
+	d := newFrontDesk(t)
+	d.RunVM("pve-101", "shop", "n1")
+	d.RunVM("pve-102", "blog", "n1")
+	d.Apply(fsm.Network{Prefix: netip.MustParsePrefix("10.0.0.0/8")}.Put()) // private
+	d.want("root PATCH /v1/vms/shop", `{"owner":"7","addresses":["198.51.100.9","10.0.0.9"]}`, 200, "!shared_addresses")
+	const shared = `"shared_addresses":[{"prefix":"198.51.100.8/31","vm":"pve-101","name":"shop","owner":"7"}]`
+	const addresses = `"addresses":["198.51.100.8/31","10.0.0.9"]}`
+	d.want("root PATCH /v1/vms/blog?dry_run=true", `{"owner":"7",`+addresses, 200, "!shared_addresses")
+	d.want("root PATCH /v1/vms/blog?dry_run=true", `{`+addresses, 200, shared)
+	d.want("root PATCH /v1/vms/blog", `{"owner":"8",`+addresses, 200, shared)
+	d.want("root PATCH /v1/vms/blog", `{`+addresses, 200, "!shared_addresses") // they are no longer new
 }

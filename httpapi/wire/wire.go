@@ -234,6 +234,16 @@ type VM struct {
 	Details       Details       `json:"details,omitempty" doc:"What features say about it, by the name of the feature; only in responses about a single VM"`
 	Warning       string        `json:"warning,omitempty" doc:"Only in the response to a write that replaces, removes or confirms the owner: what that ends"`
 	OwnerEffects  []OwnerEffect `json:"owner_effects,omitempty" nullable:"false" doc:"The parts of warning, for programs. Callers with the role billing get none"`
+
+	SharedAddresses []SharedAddress `json:"shared_addresses,omitempty" nullable:"false" doc:"Only in the response to a write: newly declared public addresses that a VM of another or of no account has, too; at most 20"`
+}
+
+// SharedAddress is a declared address or network that another VM has, too. A block of either VM may cut off both.
+type SharedAddress struct {
+	Prefix string `json:"prefix" example:"192.0.2.7"`
+	VM     string `json:"vm" doc:"The id of the other VM"`
+	Name   string `json:"name,omitempty"`
+	Owner  string `json:"owner,omitempty"`
 }
 
 // OwnerEffect is something that ends or begins because a VM's owner changes.

@@ -45,12 +45,14 @@ func TestSlowAVMsFormAndPacketTest(t *testing.T) {
 
 	b.click("Edit")
 	b.write("#vm-addr", neighbour+" # a typo")
+	b.confirm("Save")
+	b.until("a warning names the neighbour", says("[data-shared-addresses]", "guest2 already uses "+neighbour))
 	callAPI(t, l, "PATCH", "/v1/vms/"+vm, map[string]string{"owner": "acct-meanwhile"})
 	l.Block(t, "node-1", client.Target{VM: vm})
-	b.confirm("Save")
-	b.until("the refusal names the neighbour", says("dialog [role=alert]", "guest2"))
+	b.confirm("Save anyway")
+	b.until("the refusal names the neighbour", says("dialog [role=alert]:not([data-shared-addresses])", "guest2"))
 	b.clickOn("#vm-force")
-	b.confirm("Save")
+	b.confirm("Save anyway")
 	b.until("the form is saved", noDialog)
 	after, err := api.VM(t.Context(), vm)
 	if err != nil || after.Owner != "acct-meanwhile" || !slices.Contains(after.Declared, neighbour) {

@@ -44,6 +44,7 @@ func (s *Resource) tryOp(ctx context.Context, op fsm.Op, force bool, places api.
 	}
 	if declare, ok := op.(fsm.DeclareVM); ok && out.Would.VM != nil {
 		s.WarnOfOwnerChange(ctx, v, declare, out.Would.VM)
+		out.Would.VM.SharedAddresses = api.SharedAddresses(v, &declare, out.Would.VM.Owner)
 	}
 	if b := out.Would.Block; b != nil {
 		s.warningOf(v, res.Block).addTo(b)

@@ -251,6 +251,7 @@ func (s *Resource) declare(ctx context.Context, in *putVMInput, kept fsm.Declare
 	out := s.WireVM(s.Opts.Backend.View(), res.VM, api.CallerOf(ctx).Scope, s.Tracker.Unasked())
 	if !res.Replayed {
 		s.WarnOfOwnerChange(ctx, before, op, &out)
+		out.SharedAddresses = api.SharedAddresses(before, &op, out.Owner)
 	}
 	return &api.ObjectOutput[wire.VM]{WriteHeaders: api.Wrote(res, res.VM.Revision), Body: out}, nil
 }

@@ -352,6 +352,9 @@ func (c *VMSetCmd) set(ctx context.Context, g *cli.Globals, t console.Terminal, 
 	}
 	if err == nil && after != nil && len(c.Address) > 0 {
 		noteReplaced(t, before, after.Declared)
+		for _, s := range after.SharedAddresses {
+			t.Note("palisade: warning: VM %s has %s too, so a block of either VM may cut off both\n", cli.Cell(s.VM), s.Prefix)
+		}
 	}
 	if err == nil && after != nil && len(after.OwnerEffects) > 0 {
 		warning, _, _ := strings.Cut(after.Warning, ". PUT ") // that advice is for programs

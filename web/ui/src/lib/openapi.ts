@@ -3128,6 +3128,12 @@ export interface components {
             percent: number;
             proven?: boolean;
         };
+        SharedAddress: {
+            name?: string;
+            owner?: string;
+            prefix: string;
+            vm: string;
+        };
         SharedClients: {
             actor: string;
             shared: boolean;
@@ -3722,6 +3728,7 @@ export interface components {
             owner_unconfirmed?: boolean;
             restriction: components["schemas"]["Restriction"];
             revision: number;
+            shared_addresses?: components["schemas"]["SharedAddress"][];
             sighting?: components["schemas"]["Sighting"];
             /** @enum {string} */
             source_guard: "on" | "off" | "inherit" | "report";
@@ -3770,6 +3777,7 @@ export interface components {
             pending: components["schemas"]["Block"][];
             restriction: components["schemas"]["Restriction"];
             revision: number;
+            shared_addresses?: components["schemas"]["SharedAddress"][];
             sighting?: components["schemas"]["Sighting"];
             /** @enum {string} */
             source_guard: "on" | "off" | "inherit" | "report";
@@ -4524,6 +4532,7 @@ export type Settled = components["schemas"]["Settled"];
 export type Setup = components["schemas"]["Setup"];
 export type SetupAdvice = components["schemas"]["SetupAdvice"];
 export type Share = components["schemas"]["Share"];
+export type SharedAddress = components["schemas"]["SharedAddress"];
 export type SharedClients = components["schemas"]["SharedClients"];
 export type Sighting = components["schemas"]["Sighting"];
 export type SilentNode = components["schemas"]["SilentNode"];

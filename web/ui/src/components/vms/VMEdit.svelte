@@ -2,6 +2,7 @@
   // Declares a VM's name, owner and addresses.
   import { untrack } from 'svelte';
   import OwnerChange from '../../features/owners/OwnerChange.svelte';
+  import SharedAddresses from '../../features/owners/SharedAddresses.svelte';
   import { ownerTexts } from '../../features/owners/texts';
   import { addressesIn } from '../../lib/addresses';
   import { offersForce, path, send } from '../../lib/api';
@@ -9,7 +10,7 @@
   import { t } from '../../lib/i18n.svelte';
   import { fleet } from '../../lib/state.svelte';
   import { TypedTime } from '../../lib/typedTime.svelte';
-  import type { VM } from '../../lib/types';
+  import type { SharedAddress, VM } from '../../lib/types';
   import { consequences } from '../../texts/consequences';
   import { formTexts } from '../../texts/forms';
   import AccountField from '../forms/AccountField.svelte';
@@ -40,6 +41,9 @@
   let refused = $state('');
   let force = $state(false);
   const mayForce = $derived(refused === form);
+  /** Other customers' addresses that the user has been warned of, and the form that had them. */
+  let warned = $state.raw<{ form: string; shared: SharedAddress[] } | null>(null);
+  const shared = $derived(warned?.form === form ? warned.shared : []);
   const edit = new Edit<VM>(path('vms', original.id), original);
   const changes = async () =>
     changesOf(original, { name, owner, declared: addressesIn(addresses), do_not_block_until: await until.resolve(), source_guard: source });
@@ -59,10 +63,12 @@
   }
   /** Returns whether there is something to ask. */
   async function preview() {
-    const typed = owner;
+    const [typed, sent, wasAsked] = [owner, form, !!asked];
     const would = (await put<{ would: { vm?: VM } }>(await edit.read(), true)).would.vm;
     if (would?.warning) shown = { owner: typed, would };
-    return !!would?.warning;
+    const isNews = !!would?.shared_addresses && warned?.form !== sent;
+    warned = { form: sent, shared: would?.shared_addresses ?? [] };
+    return isNews || (!!would?.warning && !wasAsked);
   }
   function choose(sameCustomer: boolean) {
     same = sameCustomer;
@@ -70,7 +76,9 @@
   }
   async function save() {
     if (!asked) same = false;
-    if (asked || (owner === original.owner && !confirms) || !(await preview())) ondone(await edit.save({ ...(await changes()), ...(confirms ? { owner } : {}) }, (newest) => put<VM>(newest, false)));
+    const ownerIsSettled = asked || (owner === original.owner && !confirms);
+    const addressesAreSettled = warned?.form === form || !(await changes()).declared;
+    if ((ownerIsSettled && addressesAreSettled) || !(await preview())) ondone(await edit.save({ ...(await changes()), ...(confirms ? { owner } : {}) }, (newest) => put<VM>(newest, false)));
   }
   async function attempt(action: () => Promise<unknown>) {
     busy = true;
@@ -95,6 +103,7 @@
     {#if mayConfirm}<label class="check"><input id="vm-confirm" type="checkbox" bind:checked={confirming} onchange={() => confirming && choose(false)} />{ownerTexts().settle(original.kept_blocks?.join(', ') ?? '')}</label>{/if}
     {#if asked}<OwnerChange would={asked.would} {same} changes={!confirms} onchoose={choose} />{/if}
     {#if !billing}<div class="field"><label for="vm-addr">{t().vms.declared}</label><textarea id="vm-addr" data-field="addresses" class="mono" rows="4" bind:value={addresses}></textarea><span class="hint">{t().vms.declaredHint}</span></div>{/if}
+    {#if shared.length}<SharedAddresses {shared} />{/if}
     {#if fleet.sees('admin') && original.do_not_block_until}<TimeField id="vm-until" label={t().vms.doNotBlock} time={until} hint={t().vms.doNotBlockHint} />{/if}
     {#if fleet.sees('admin')}
       <div class="field"><label for="vm-source">{t().source.title}</label><select id="vm-source" bind:value={source}>{#each ['inherit', 'on', 'report', 'off'] as const as c (c)}<option value={c}>{t().source.choices[c]}</option>{/each}</select><span class="hint">{t().source.hint}</span></div>
@@ -104,7 +113,7 @@
   </div>
   {#snippet footer()}
     <button type="button" class="btn" onclick={onclose}>{t().common.cancel}</button>
-    <Do look="main" scope={fleet.blockScope} {busy} why={original.name && !name.trim() ? consequences().keepsName : ''} onclick={() => attempt(save)}>{t().common.save}</Do>
+    <Do look="main" scope={fleet.blockScope} {busy} why={original.name && !name.trim() ? consequences().keepsName : ''} onclick={() => attempt(save)}>{shared.length ? ownerTexts().shared.save : t().common.save}</Do>
   {/snippet}
 </Dialog>
 

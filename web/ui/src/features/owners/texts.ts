@@ -12,6 +12,11 @@ const en = {
   same: 'Same customer: keep the VM’s exemptions and settings',
   settle: (ids: string) => `Confirm the account. The VM has kept ${ids} of a former one`,
   removed: 'The VM will have no account.',
+  shared: {
+    has: (prefix: string, vm: string, owner: string) => `${vm}${owner && ` of the account ${owner}`} already uses ${prefix}.`,
+    effect: 'If both VMs have an address, a block of either one may cut off both.',
+    save: 'Save anyway',
+  },
   effects: {
     exemption: 'Loses its exemption from',
     setting: 'Loses its',
@@ -39,6 +44,11 @@ const ru: typeof en = {
   same: 'Того же клиента: сохранить исключения и настройки машины',
   settle: (ids: string) => `Подтвердить клиента. От прежнего у машины остались: ${ids}`,
   removed: 'Машина останется без клиента.',
+  shared: {
+    has: (prefix, vm, owner) => `Машина ${vm}${owner && ` клиента ${owner}`} уже использует ${prefix}.`,
+    effect: 'Если адрес есть у двух машин, блокировка любой из них может отключить обе.',
+    save: 'Всё равно сохранить',
+  },
   effects: {
     exemption: 'Закончится исключение:',
     setting: 'Будет сброшено:',
