@@ -35,6 +35,7 @@ func TestSlowABlockWithoutTheAgentOfItsVM(t *testing.T) {
 	b.until("the guest is offered", says("#target-hits [role=option][aria-selected=true]", guest.Name))
 	b.press(kb.Enter)
 	b.until("the dialog says it before the button", says("dialog [data-not-cut-off]", warning))
+	b.until("it does not promise all nodes", says("dialog", "not take effect on all nodes")+" && !"+says("dialog", "all 3 nodes"))
 	b.click("Block now")
 	b.until("the other nodes have it", `document.querySelectorAll('dialog [data-receipt]').length === 2`)
 	b.until("the result says it", says("dialog [data-receipts=waiting] [data-not-cut-off]", warning))

@@ -13,5 +13,6 @@ export const outcome = {
   noChange: (name: string) => `${name}: this changes no present block.`,
   unconfirmed: (nodes: string) => `Not confirmed yet by: ${nodes}.`,
   notEverywhere: 'It is not in force everywhere.',
+  willLag: 'It may not take effect on all nodes at once.',
   remaining: 'Still blocked, at least in part, by:',
 };

@@ -12,5 +12,6 @@ export const outcome: typeof english = {
   noChange: (name) => `${name}: на текущие блокировки это не влияет.`,
   unconfirmed: (nodes) => `Ещё не подтвердили: ${nodes}.`,
   notEverywhere: 'Изменение действует не везде.',
+  willLag: 'Может вступить в силу не на всех узлах сразу.',
   remaining: 'Продолжают действовать, хотя бы частично:',
 };

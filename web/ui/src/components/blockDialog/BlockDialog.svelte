@@ -251,7 +251,7 @@
           {#if refusals.size}<p class="notice bad"><Icon name="warn" /><strong>{t().block.severalNot(refusals.size)}</strong></p>{/if}
         {:else if !f.target}<p class="muted">{t().block.impactEmpty}</p>
         {:else if preview}
-          <Impact impact={preview.impact} target={f.target} />
+          <Impact impact={preview.impact} target={f.target} would={preview.would.block} />
           {#if refused}<div class="notice bad" data-refused={refused.code}><Icon name="warn" /><div class="grow"><strong><Said text={refusal(refused)} /></strong> {needsAdmin(refused) ? t().block.askAdmin : (t().errors.codes[refused.code]?.todo ?? '')}</div></div>{/if}
         {:else}<p class="muted">{!req ? missing : t().common.loading}</p>{/if}
         {#if fleet.sees('operator') && (preview?.impact || trial.length)}<Later load={later.audience} targets={pasted ? trial.flatMap((r) => (r.block ? [r.block.target] : [])) : tried} form={f} onchoose={(choice: BlockForm['mailCustomer']) => (f.mailCustomer = choice)} />{/if}

@@ -146,7 +146,7 @@
     {#if changed && preview}
       <div class="stack" aria-live="polite" data-preview="ready">
         {#if !original.target.all_vms}
-          <strong class="small">{t().block.impact}</strong><Impact impact={preview.impact} target={original.target} />
+          <strong class="small">{t().block.impact}</strong><Impact impact={preview.impact} target={original.target} would={preview.would.block} />
         {/if}
         {#if refused}<p class="notice bad"><Icon name="warn" /><Said text={refusal(refused)} /></p>{/if}</div>
     {/if}
