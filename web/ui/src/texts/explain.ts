@@ -2,7 +2,7 @@
 import { language, type Lang } from '../lib/i18n.svelte';
 
 const en = {
-  intro: 'Enter an address or a VM for one end or both. The nodes that such packets pass say what they do with them.',
+  intro: 'Enter an address or a VM for one end or both. The nodes on the path of such packets say what they do with them.',
   exceptClosed: 'passes, except to closed ports',
   exceptFiltered: 'passes, except to some VMs',
   except: 'These filters keep the address away from their VMs:',
@@ -10,7 +10,7 @@ const en = {
   senderFilters: 'The answer depends on the sender, because of these filters:',
   closed: 'Closed ports:',
   opposite: 'In the opposite direction',
-  path: (nodes: string) => `The packets pass ${nodes}`,
+  path: (nodes: string) => `Nodes on the path: ${nodes}`,
   noPath: 'No running VM has these addresses, so all nodes were asked',
 };
 
@@ -23,7 +23,7 @@ const ru: typeof en = {
   senderFilters: 'Ответ зависит от отправителя из-за этих фильтров:',
   closed: 'Закрытые порты:',
   opposite: 'В обратную сторону',
-  path: (nodes) => `Пакеты идут через ${nodes}`,
+  path: (nodes) => `Узлы на пути: ${nodes}`,
   noPath: 'Этих адресов нет у работающих машин, поэтому опрошены все узлы',
 };
 
