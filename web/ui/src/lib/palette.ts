@@ -52,7 +52,7 @@ async function order(text: string): Promise<void> {
       found = await findTargets(name);
     }
     const [hit] = found.hits;
-    const fill = { ...recipe?.fill, ...times };
+    const fill = { ...recipe?.fill, ...(times && { start: '' }), ...times }; // a typed end counts from now, whatever the recipe says
     if (hit?.byLabel) ui.openBlock(undefined, name, fill); // the dialog lists the hits, and a person chooses
     else ui.openBlock((hit && asTarget(hit)) ?? undefined, hit?.name, fill);
   } catch (e) {
@@ -70,7 +70,8 @@ export function commandsFor(text: string): Command[] {
     const what = text.trim().slice(verb.length).trim();
     const { recipe, rest: subject } = readOrder(what);
     const name = `${t().block.open} ${subject.join(' ')}`.trim();
-    out.push({ icon: 'ban', name, hint: recipe?.name ?? '', run: () => (rest.length ? void order(what) : ui.openBlock()) });
+    const hint = recipe?.namesStart && subject.length > 1 ? t().reasons[recipe.id] : recipe?.name; // a typed time replaces its start
+    out.push({ icon: 'ban', name, hint: hint ?? '', run: () => (rest.length ? void order(what) : ui.openBlock()) });
   }
   if (rest.length) return out;
   const pages = places.filter((p) => mayVisit(p.scope) && title(p.nav).toLowerCase().startsWith(q));
