@@ -40,7 +40,7 @@ test('a form saves unless a field that the user has changed has changed too', as
 });
 
 test('fields for addresses take separators, comments and ranges', async () => {
-  const { addressesIn, asLines } = await vite.ssrLoadModule('/src/lib/addresses.ts');
+  const { addressesIn, asLines, typedLines } = await vite.ssrLoadModule('/src/lib/addresses.ts');
   for (const [text, want] of [
     ['192.0.2.1, 192.0.2.2 2001:db8::1; 192[.]0[.]2[.]3', '192.0.2.1 192.0.2.2 2001:db8::1 192.0.2.3'],
     ['# feed\n192.0.2.1 # was 192.0.2.9\n; 192.0.2.8\n192.0.2.0/25 ; SBL1', '192.0.2.1 192.0.2.0/25'],
@@ -54,6 +54,8 @@ test('fields for addresses take separators, comments and ranges', async () => {
   }
   assert.equal(asLines('192.0.2.1, 192.0.2.2\n192.0.2.3 # one'), '192.0.2.1\n192.0.2.2\n192.0.2.3');
   assert.equal(asLines('192.0.2.1; 192.0.2; 192.0.2.3'), '192.0.2.1\n192.0.2\n192.0.2.3');
+  assert.deepEqual([1, 2, 3].map(typedLines('# pests\n192.0.2.1, 192.0.2.2\n\n192.0.2.300')), [2, 2, 4]);
+  assert.equal(typedLines('# pests\n192.0.2.300')(2), 2);
   for (const text of ['192.0.2.0,192.0.2.9\n198.51.100.0,198.51.100.9', 'src,dst\n192.0.2.1,192.0.2.2', '192.0.2.1,12:30:00', '# a\n::1']) {
     assert.equal(asLines(text), text);
   }

@@ -38,3 +38,10 @@ export function asLines(text: string): string {
   const isEntry = text.includes(';') ? startsLikeAddress : looksLikeAddress;
   return rewrites && !pairs && rows.flat().every((word) => isEntry(word)) ? rows.flat().join('\n') : text;
 }
+
+/** Converts the number of a line in asLines(text) to that of the line in the text from which it comes. Both count from 1. */
+export function typedLines(text: string): (line: number) => number {
+  if (asLines(text) === text) return (line) => line;
+  const numbers = text.split('\n').flatMap((line, i) => entriesOfLine(line).map(() => i + 1));
+  return (line) => numbers[line - 1] ?? line;
+}

@@ -1,7 +1,7 @@
 <script lang="ts">
   // Replaces the content of a list by a file or a text. It shows the effect and the invalid lines before the upload.
   import { untrack } from 'svelte';
-  import { asLines } from '../../lib/addresses';
+  import { asLines, typedLines } from '../../lib/addresses';
   import { ApiError, path, upload } from '../../lib/api';
   import { asSentence, inWordsOf } from '../../lib/errors/words';
   import { language, t } from '../../lib/i18n.svelte';
@@ -31,6 +31,7 @@
   let error = $state.raw<unknown>(null);
   let seen: number | undefined; // the revision that the user has seen; the page may have a newer one by now
   const body = $derived<Blob | null>(file ?? (text.trim() ? new Blob([column.trim() ? text : asLines(text)]) : null));
+  const typedLine = $derived(typedLines(file || column.trim() ? '' : text));
   const n = (x: number) => num(x, language.lang);
 
   async function put(dry: boolean) {
@@ -76,7 +77,7 @@
       {#if result.problems.length}
         <div class="notice warn"><Icon name="warn" /><div class="grow">
           <strong>{texts.badLines(n(Math.max(result.skipped, result.problems.length)))}</strong>
-          <ol class="lines mono small">{#each result.problems as p (p.line)}<li><b>{p.line}</b> <bdi>{visible(p.detail.includes(p.text.slice(0, 40)) ? p.detail : `${p.text}: ${p.detail}`, 160)}</bdi></li>{/each}</ol>
+          <ol class="lines mono small">{#each result.problems as p (p.line)}<li><b>{typedLine(p.line)}</b> <bdi>{visible(p.detail.includes(p.text.slice(0, 40)) ? p.detail : `${p.text}: ${p.detail}`, 160)}</bdi></li>{/each}</ol>
         </div></div>
         {#if stage === 'looked'}<label class="check"><input type="checkbox" bind:checked={skip} />{texts.skip}</label>{/if}
       {/if}
