@@ -87,7 +87,7 @@ func TestSlowAddressesAreKeptFromOneVM(t *testing.T) {
 	b.write("#filter-addresses", "203.0.113.300")
 	b.click("Save")
 	b.until("a wrong address is named", says("dialog [role=alert]", "203.0.113.300"))
-	b.replace("#filter-addresses", "203.0.113.7 "+longAddress)
+	b.replace("#filter-addresses", "203.0.113[.]7 "+longAddress+" # from a report")
 	b.checkLayout("filters-dialog")
 	b.click("Save")
 	b.until("the block is listed", noDialog+" && "+says("[data-filters]", "no packets from 203.0.113.7"))
@@ -97,6 +97,10 @@ func TestSlowAddressesAreKeptFromOneVM(t *testing.T) {
 	b.write("#filter-ports", "tcp/22"+kb.Enter)
 	b.until("the VM has both, and is online", noDialog+" && "+says("[data-filters]", "tcp/22 open only to 192.0.2.0/24")+
 		` && document.querySelector('[data-filters="2"]') && document.querySelector('[data-verdict=online]')`)
+	var scolded bool
+	if b.js(`document.querySelector('.toasts').innerText.includes('IPv6')`, &scolded); scolded {
+		t.Error("a filter for IPv4 addresses gets a warning about IPv6")
+	}
 	b.checkLayout("filters")
 
 	both := blocks(t, l, "active")

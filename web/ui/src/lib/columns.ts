@@ -40,6 +40,7 @@ export const ofBlocks: Columns<Block> = {
   ends: (b) => b.lifted_at ?? b.ends_at,
   by: (b) => b.actor,
   note: (b) => b.note,
+  senders: (b) => (b.from ?? b.except_from)?.prefixes?.join(' '),
 };
 
 /** A row about the end of an exemption has its subject as the target. */

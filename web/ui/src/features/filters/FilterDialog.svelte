@@ -6,6 +6,7 @@
   import NoteField from '../../components/forms/NoteField.svelte';
   import Problem from '../../components/common/Problem.svelte';
   import TimeField from '../../components/forms/TimeField.svelte';
+  import { addressesIn } from '../../lib/addresses';
   import { ApiError } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
   import { Live } from '../../lib/live.svelte';
@@ -59,7 +60,7 @@
   }
 
   function write(key: string) {
-    const senders = byList ? { list } : { prefixes: words(addresses) };
+    const senders = byList ? { list } : { prefixes: addressesIn(addresses) };
     const override = refused && insists ? (admin ? { force: true } : { confirm_within: '10m' }) : {};
     if (edits && earlier) return editFilter(earlier, { [field]: senders, ports: words(ports), ...override }, key);
     const terms = hasPorts ? { kind: 'ports', ports: words(ports) } : { kind: 'drop', new_only: newOnly };

@@ -33,7 +33,8 @@ export async function editFilter({ id, revision }: Block, patch: object, key: st
 }
 
 function sayWarnings(block: Block) {
-  const texts = [...(block.warning ? [sentence(warningOf(block))] : []), ...(block.advice ?? []).map(adviceText)];
+  const warns = block.warning && !block.warning.startsWith('only IPv4 addresses'); // that is usual, and the form has said it
+  const texts = [...(warns ? [sentence(warningOf(block))] : []), ...(block.advice ?? []).map(adviceText)];
   if (texts.length) ui.say(texts.join(' '), 'bad');
 }
 
