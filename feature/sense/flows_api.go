@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"net/http"
+	"net/netip"
 	"time"
 
 	"github.com/palisade/palisade/agent/kit/feature"
@@ -78,5 +79,14 @@ func captureFlows(ctx context.Context, f api.Fleet, in *flowsInput, pcap bool) (
 	case answer.Problem != "":
 		return nil, api.Refuse(wire.CodeConflict, "%s can't capture the packets of VM %s: %s", vm.Node, vm.ID, answer.Problem)
 	}
+	markProtected(f.View(), answer.Capture.Flows.Flows)
 	return &answer.Capture, nil
+}
+
+func markProtected(view *fsm.View, flows []wire.Flow) {
+	for i := range flows {
+		if remote, err := netip.ParseAddr(flows[i].Remote); err == nil {
+			flows[i].Protected = view.Protects(remote)
+		}
+	}
 }

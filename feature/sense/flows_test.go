@@ -60,6 +60,11 @@ func TestTheRoutesOfFlows(t *testing.T) {
 		t.Errorf("%d audit records for the questions %+v", records, asked)
 	}
 
+	next.Capture.Flows.Flows = []wire.Flow{{Remote: "fe80::1"}, {Remote: "198.18.0.9"}}
+	if got, err := staff.Flows(t.Context(), "web", client.FlowOptions{}); err != nil || !got.Flows[0].Protected || got.Flows[1].Protected {
+		t.Errorf("only the first address is protected: %+v, %v", got, err)
+	}
+
 	for _, c := range []struct {
 		token, path string
 		answer      flowsAnswer

@@ -37,6 +37,7 @@ type Flow struct {
 	Protocol   string `json:"protocol" example:"tcp" doc:"tcp, udp, icmp, icmpv6, sctp, gre, esp, or a protocol number"`
 	Why        string `json:"why" doc:"The reason for the verdict"`
 	OnRemote   bool   `json:"on_remote,omitempty" doc:"The block's target is the remote end, such as a list with its address, and not the VM"`
+	Protected  bool   `json:"protected,omitempty" doc:"The remote address can't be blocked, like that of a node or a gateway"`
 }
 
 // FlowSampling says how much of the traffic was captured.

@@ -1376,6 +1376,7 @@ export interface components {
             local_port?: number;
             on_remote?: boolean;
             packets: number;
+            protected?: boolean;
             protocol: string;
             remote: string;
             remote_port?: number;

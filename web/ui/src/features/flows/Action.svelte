@@ -47,7 +47,8 @@
     {...block.from ? { text: texts.letIn } : {}}
   />
 {/if}
-{#if getsIn}<Do look="small" scope="support" onclick={() => (adding = true)}>{texts.keepOut}</Do>{/if}
+{#if getsIn && flow.protected}<span class="small muted">{texts.protected}</span>
+{:else if getsIn}<Do look="small" scope="support" onclick={() => (adding = true)}>{texts.keepOut}</Do>{/if}
 
 {#if adding}<FilterDialog target={{ to_vm: vm }} field="from" sender={flow.remote} onclose={() => (adding = false)} />{/if}
 {#if editing}<FilterDialog target={editing.target} {field} earlier={editing} edits onclose={() => (editing = null)} />{/if}
