@@ -66,7 +66,8 @@ func TestSlowASupportCall(t *testing.T) {
 	})
 	b.click("Set a traffic quota")
 	b.click("Save")
-	b.until("the quota says what its sum lacks", says("[data-quota]", "of 1 TB used")+" && "+says("[data-quota]", "counting began"))
+	b.until("the quota says what its sum lacks", says("[data-quota]", "of 1 TB used")+" && "+
+		says("[data-quota] .muted[data-counted-since]", "Counted since"))
 	b.axe(axe(t), "an account")
 	b.fitsPhone("an account")
 

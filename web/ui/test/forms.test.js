@@ -1,5 +1,6 @@
 // Tests of what forms do with the user's input.
 import assert from 'node:assert/strict';
+import { readdirSync, readFileSync } from 'node:fs';
 import { after, test } from 'node:test';
 import { createServer } from 'vite';
 
@@ -103,4 +104,38 @@ test('the Russian page names the cause for which the end of a packet is refused'
   assert.match(said('invalid', 'not an IPv4 or IPv6 address, nor a VM'), /или имя машины/);
   assert.match(said('invalid', 'no address of this VM is known'), /неизвестны/);
   assert.match(said('ambiguous_name', ''), /несколько машин/);
+});
+
+test('the start of counting is no gap, unless a node has begun much later', async () => {
+  const { splitGaps } = await vite.ssrLoadModule('/src/features/bills/gaps.ts');
+  const began = (node, time) => `${node}: VM vm1: counting began at 2026-11-05T${time}:00Z`;
+  const silent = 'n3: it did not answer in time';
+  assert.deepEqual(splitGaps([began('n1', '10:02'), began('n2', '10:00'), silent]), { since: '2026-11-05T10:02:00Z', gaps: [silent] });
+  assert.equal(splitGaps([began('n1', '10:00'), began('n2', '12:00')]).gaps.length, 2);
+  assert.deepEqual(splitGaps([]), { since: '', gaps: [] });
+});
+
+test('the reasons for gaps are translated, and are those that nodes write', async () => {
+  const { gapText, russianGaps } = await vite.ssrLoadModule('/src/features/bills/gaps.ts');
+  const nested = 'n1: VM pve:100: it was not counted: it only watches, and touches no packet';
+  assert.equal(gapText(nested, 'ru'), 'n1: машина pve:100: её трафик не учитывался: узел только наблюдает и не трогает пакеты');
+  assert.equal(gapText(nested, 'en'), nested);
+  assert.equal(gapText('n1: a new reason', 'ru'), 'n1: a new reason');
+
+  const sources = (folder) =>
+    readdirSync(new URL(`../../../${folder}`, import.meta.url), { recursive: true })
+      .filter((name) => name.endsWith('.go') && !name.endsWith('_test.go'))
+      .map((name) => readFileSync(new URL(`../../../${folder}/${name}`, import.meta.url), 'utf8'));
+  const quota = sources('feature/quota').join('');
+  const all = quota + ['fsm', 'enforce/restrict', 'internal/node/fanout'].flatMap(sources).join('');
+  const english = russianGaps.map(([text]) => text);
+  for (const words of english.flatMap((text) => text.replace(/^it (?=did)/, '').split('{}'))) {
+    assert.ok(all.includes(words), `no node writes “${words}”`);
+  }
+  for (const [, words] of quota.matchAll(/MarkGap\([^"\n]*"([^"]*)"/g)) {
+    assert.ok(
+      english.some((text) => text.startsWith(words)),
+      `“${words}” has no translation`,
+    );
+  }
 });

@@ -1,5 +1,7 @@
 <script lang="ts">
   // A traffic quota: how much of it is used, what follows, and the buttons that change it.
+  import { daysTexts } from '../../features/bills/daysTexts';
+  import Gaps from '../../features/bills/Gaps.svelte';
   import { accountTitle } from '../../lib/accountNames.svelte';
   import { path, send } from '../../lib/api';
   import { t } from '../../lib/i18n.svelte';
@@ -44,9 +46,8 @@
       {t().quota.then[quota.terms.then ?? 'bill'](rateText({ bits_per_second: quota.terms.bits_per_second ?? 0 }))}
       {t().quota.next} <Time at={period.end} />
     </p>
-    {#each [...(quota.refused ? [quota.refused] : []), ...period.incomplete.slice(0, 3)] as why (why)}
-      <p class="small warn"><Icon name="warn" /> <Said text={why} max={300} /></p>
-    {/each}
+    {#if quota.refused}<p class="small warn"><Icon name="warn" /> <Said text={quota.refused} max={300} /></p>{/if}
+    <Gaps reasons={period.incomplete} />
     <div class="row">
       <Do look="small" scope={fleet.blockScope} onclick={() => (act = 'edit')}>{t().quota.change}</Do>
       <Do look="small" scope={fleet.blockScope} onclick={() => (act = 'reset')}>{t().quota.reset}</Do>
@@ -56,9 +57,9 @@
 </section>
 {#if act === 'edit'}<QuotaEdit id={quota.id} {quota} ondone={onchange} onclose={close} />
 {:else if act === 'reset'}
-  <Ask title={t().quota.reset} word={t().quota.reset} scope={fleet.blockScope} run={reset} onclose={close}><p>{t().quota.resetAsk}</p></Ask>
+  <Ask title={t().quota.reset} word={t().quota.reset} scope={fleet.blockScope} run={reset} onclose={close}><p>{t().quota.resetAsk} {daysTexts().excessStays}</p></Ask>
 {:else if act === 'remove'}
-  <Ask title={t().quota.remove} word={t().quota.remove} danger scope={fleet.blockScope} run={remove} onclose={close}><p>{t().quota.removeAsk}</p></Ask>
+  <Ask title={t().quota.remove} word={t().quota.remove} danger scope={fleet.blockScope} run={remove} onclose={close}><p>{t().quota.removeAsk} {daysTexts().excessStays}</p></Ask>
 {:else if act === 'add'}
   <Ask title={t().quota.add} word={t().quota.add} scope={fleet.ticketScope} run={add} onclose={close}>
     <div class="field">

@@ -1,9 +1,7 @@
 <script lang="ts">
   // One line of the invoice: its days as a chart, its largest VMs, and the figures that add up to it.
   import Plot from '../../components/charts/Plot.svelte';
-  import Icon from '../../components/common/Icon.svelte';
   import Name from '../../components/common/Name.svelte';
-  import Said from '../../components/common/Said.svelte';
   import { midnightOf } from '../../lib/days';
   import { language, own, t } from '../../lib/i18n.svelte';
   import type { Lane } from '../../lib/lanes';
@@ -12,10 +10,10 @@
   import type { TrafficAmount, TrafficLine } from '../../lib/types';
   import { daysTexts } from './daysTexts';
   import { en } from './en';
+  import Gaps from './Gaps.svelte';
   import { sum } from './sums';
   const { line }: { line: TrafficLine } = $props();
   const maxVMs = 10;
-  const maxReasons = 3;
   const halfDay = 43200;
   const texts = $derived(daysTexts());
   const bills = $derived(own(en));
@@ -59,9 +57,7 @@
   </p>
   {#if line.undated}<p class="small warn">{texts.undated}: {bytes(line.undated.used)}</p>{/if}
   {#if line.late}<p class="small warn">{texts.late}: {bytes(line.late.used)}</p>{/if}
-  {#each line.incomplete.slice(0, maxReasons) as why (why)}
-    <p class="small warn"><Icon name="warn" /> <Said text={why} max={300} /></p>
-  {/each}
+  <Gaps reasons={line.incomplete} />
   {#if vms.length > 1}
     <ul aria-label={texts.byVM}>
       {#each vms.slice(0, maxVMs) as vm (vm.vm)}

@@ -1,15 +1,17 @@
 <script lang="ts">
   // The traffic of each customer in his own period.
-  import Name from '../../components/common/Name.svelte';
   import { own } from '../../lib/i18n.svelte';
   import { bytes } from '../../lib/text';
   import type { InvoiceLine } from '../../lib/types';
   import { daysTexts } from './daysTexts';
   import { en } from './en';
+  import Gaps from './Gaps.svelte';
   import LineDays from './LineDays.svelte';
   import Owner from './Owner.svelte';
   let { lines, month }: { lines: InvoiceLine[]; month: string } = $props();
   const keyOf = (line: InvoiceLine) => JSON.stringify([line.account, line.vm, line.start]);
+  const isEmpty = (line: InvoiceLine) => !(line.bytes_in + line.bytes_out + line.waived_in + line.waived_out + line.added);
+  const sorted = $derived(lines.toSorted((a, b) => Number(isEmpty(a)) - Number(isEmpty(b))));
   let opened = $state(''); // the key of the line whose days are shown
   const texts = $derived(own(en));
   const unlessZero = (n: number) => (n ? bytes(n) : '–');
@@ -27,7 +29,7 @@
     </tr>
   </thead>
   <tbody>
-    {#each lines as line (keyOf(line))}
+    {#each sorted as line (keyOf(line))}
       {@const open = opened === keyOf(line)}
       <tr>
         <Owner of={line} />
@@ -38,9 +40,7 @@
             {#if line.statement}<div class="small muted">{texts.statement(line.statement)}</div>{/if}
             {#if line.corrected_by}<div class="small warn">{texts.corrected(line.corrected_by.join(', '))}</div>{/if}
             {#if line.also_in_account}<div class="small muted">{texts.alsoInAccount}</div>{/if}
-            {#if line.incomplete.length}
-              <details class="small"><summary class="warn">{texts.incomplete}</summary><Name text={line.incomplete.join('; ')} max={300} /></details>
-            {/if}
+            <Gaps reasons={line.incomplete} folded />
           </div>
         </td>
         <td data-label={texts.allowance} class="right num">{unlessZero(line.allowance)}</td>
