@@ -134,6 +134,9 @@ func TestAnAdmissionBlocksTheDebtorsOfARecentRunAtOnce(t *testing.T) {
 		d.admit(http.StatusOK, `{"accounts":15,"blocked":15,"waiting":0}`, seen.Digest)
 		d.admit(http.StatusOK, `{"accounts":15,"blocked":0,"waiting":0}`, seen.Digest)
 		d.wantBlocked(15, false)
+		if syncs := syncsWithAdmitted(d.f.View(), d.now); syncs[0].Admitted != 0 {
+			d.t.Errorf("blocked debtors still wait: %+v", syncs)
+		}
 		if text := problem(d.f.View(), &tenancy.Reader{}, d.now); text != "" {
 			d.t.Error(text)
 		}
@@ -158,6 +161,7 @@ func TestAnAdmissionOfAnOldRunCoversOnlyItsDebtors(t *testing.T) {
 		d.later(time.Hour)
 		d.admit(http.StatusOK, `"blocked":0,"waiting":15`, d.look().Digest)
 		d.wantBlocked(0, false)
+		d.want(http.StatusOK, `"admitted":15`, http.MethodGet, syncsPath, apitest.Tokens()["root"], "")
 		d.send("only the admitted debtors are blocked", 1, 18, "") // one has paid, and three are new
 		d.wantBlocked(14, true)
 		if seen := d.look(); seen.Accounts != 3 {

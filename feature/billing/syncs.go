@@ -29,6 +29,8 @@ type billingSync struct {
 	TrustsNames   bool      `json:"trusts_names,omitempty" doc:"It may set owners and addresses of VMs that it matches by name"`
 
 	TrustsAddresses bool `json:"trusts_addresses,omitempty" doc:"The addresses that it reports give anti-spoofing and the suspension page"`
+
+	Admitted int `json:"admitted,omitempty" doc:"Number of admitted debtors that are not blocked yet. Its next run blocks those that it still names"`
 }
 
 type billingSyncs struct {
@@ -45,7 +47,7 @@ func syncRoutes() []api.Route {
 	return []api.Route{
 		api.Get(syncsPath, "list-billing-syncs", "List the syncs, with their last run and problems", api.ScopeInfrastructure,
 			func(_ context.Context, f api.Fleet, _ *struct{}) (*feature.Output[billingSyncs], error) {
-				return &feature.Output[billingSyncs]{Body: billingSyncs{syncsOf(f.View())}}, nil
+				return &feature.Output[billingSyncs]{Body: billingSyncs{syncsWithAdmitted(f.View(), f.Now())}}, nil
 			}),
 		api.Handle(api.Operation{
 			Method: http.MethodDelete, Path: syncsPath, ID: "forget-billing-sync", Scope: fsm.ScopeAdmin, Status: http.StatusNoContent,

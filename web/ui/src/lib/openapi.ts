@@ -544,6 +544,7 @@ export interface components {
         };
         BillingSync: {
             actor: string;
+            admitted?: number;
             due?: string;
             last_run?: string;
             problem?: string;

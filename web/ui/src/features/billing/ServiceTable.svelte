@@ -13,10 +13,12 @@
   import { who } from '../../lib/who';
   import { ownerTexts } from '../owners/texts';
   import { isConflict, otherName, serviceKey, vmOf } from './service';
+  import { watchStopped } from './stopped.svelte';
   import { billingTexts } from './texts';
   let { items, advise = false, onchange }: { items: BillingService[]; advise?: boolean; onchange: () => void } = $props();
   const texts = $derived(billingTexts());
   let chosen = $state.raw<BillingService | null>(null);
+  const isStopped = watchStopped(() => items);
   async function rebind(key: string) {
     const { id, actor } = chosen!;
     await send('POST', path('billing', 'services', id, 'rebind'), undefined, { key, query: { actor } });
@@ -43,7 +45,10 @@
           <td data-label={t().vms.owner}
             >{#if s.client}<a href={href('accounts', s.client)}><AccountName id={s.client} /></a>{:else}–{/if}</td
           >
-          <td data-label={t().blocks.state} class="nowrap">{ownerTexts().states[s.state]}</td>
+          <td data-label={t().blocks.state} class="nowrap"
+            >{ownerTexts().states[s.state]}
+            {#if isStopped(s)}<span class="badge warn" data-stopped>{texts.admit.stopped}</span>{/if}</td
+          >
           <td data-label={t().targets.vm}>
             <span>
               {#if s.vm && s.match !== 'gone'}<a href={href('vms', s.vm)}><Name text={vmOf(s)} max={40} /></a>

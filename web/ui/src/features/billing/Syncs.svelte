@@ -60,6 +60,7 @@
               <span>
                 {#if overdue}<span class="badge bad">{texts.overdue}</span>{/if}
                 {#if sync.problem}<span class="warn"><Said text={withButtons(sync.problem)} max={400} /></span>
+                {:else if sync.admitted}<span class="warn" data-admitted>{texts.admit.waiting(sync.admitted)}</span>
                 {:else if !overdue}<span class="badge">{texts.ok}</span>{/if}
               </span>
             </td>

@@ -11,7 +11,7 @@ export const conflictMatches = ['uncertain', 'shared', 'none'];
 export const isConflict = (s: BillingService) => s.state !== 'ended' && conflictMatches.includes(s.match);
 
 /** A service's id is unique only within its billing system. */
-export const serviceKey = (s: BillingService) => `${s.actor} ${s.id}`;
+export const serviceKey = (s: Pick<BillingService, 'actor' | 'id'>) => `${s.actor} ${s.id}`;
 
 /** Returns the name of a service's VM. */
 export const vmOf = (s: BillingService): string => s.vm_name || s.name || s.vm || '';

@@ -19,6 +19,8 @@ const en = {
     account: 'Account',
     target: 'VM or address',
     allVMs: 'All its VMs',
+    stopped: 'suspension not admitted',
+    waiting: (n: number) => `Admitted debtors that stay online until its next report: ${n}`,
   },
   wouldBlock: (n: number) => `Accounts that the stopped report would cut off: ${n}.`,
   forget: {
@@ -80,6 +82,8 @@ const ru: typeof en = {
     account: 'Клиент',
     target: 'Машина или адрес',
     allVMs: 'Все его машины',
+    stopped: 'приостановка не разрешена',
+    waiting: (n) => `Должников, которые останутся в сети до следующего отчёта: ${n}`,
   },
   wouldBlock: (n) => `Клиентов, которых отключил бы остановленный отчёт: ${n}.`,
   forget: {
