@@ -52,7 +52,8 @@ func (s *service) showLogs(ctx context.Context, f api.Fleet, in *logsInput) (*fe
 		return nil, apitypes.ErrNoApp(in.Name)
 	}
 	out := apitypes.AppLines{Items: []apitypes.AppLine{}}
-	if f.Customer(ctx) == "" {
+	staff := f.Customer(ctx) == ""
+	if staff {
 		out.Silent = silent
 	}
 	if all = logstore.Newest(all, q.Limit); len(all) > limit {
@@ -60,7 +61,11 @@ func (s *service) showLogs(ctx context.Context, f api.Fleet, in *logsInput) (*fe
 		out.Next = new(all[0].Cursor())
 	}
 	for _, l := range all {
-		out.Items = append(out.Items, apitypes.AppLine{Place: l.Place, Time: l.Time, Text: l.Text, Number: l.Number})
+		line := apitypes.AppLine{Place: l.Place, Time: l.Time, Text: l.Text, Number: l.Number}
+		if staff {
+			line.Host = l.Host
+		}
+		out.Items = append(out.Items, line)
 	}
 	return &feature.Output[apitypes.AppLines]{Body: out}, nil
 }

@@ -114,12 +114,16 @@ func (s *service) report(ctx context.Context, f api.Fleet, _ *struct{}, w http.R
 	c := s.catalogs.Now()
 	now := s.node.Now()
 	places := map[string]hostapi.Place{}
+	name := host
+	if h := c.Hosts[host]; h != nil && h.Name != "" {
+		name = h.Name
+	}
 	for _, p := range q.Places {
 		place := c.Places[p.ID]
 		if place == nil || place.Host != host { // the place was removed a moment ago, or belongs to another host
 			continue
 		}
-		if err := s.logs.Add(place.App, place.ID, p.Log, now); err != nil {
+		if err := s.logs.Add(place.App, place.ID, name, p.Log, now); err != nil {
 			s.node.Log.Warn("the output of an app can't be stored", "app", place.App, "error", err)
 		}
 		if p.Key != place.Key {

@@ -21,7 +21,7 @@ func TestTheLastTenMegabytesAreKept(t *testing.T) {
 	dir := filepath.Join(b.node.DataDir, "apps", "logs", "shop")
 	earlier := now.Add(-time.Hour)
 	quiet := []hostapi.Line{{Number: 1, Time: earlier}, {Number: 2, Time: earlier}, {Number: 3, Time: earlier}}
-	if err := b.logs.Add("shop", "quiet", quiet, now); err != nil {
+	if err := b.logs.Add("shop", "quiet", "pc", quiet, now); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Rename(filepath.Join(dir, "quiet.log"), filepath.Join(dir, "quiet.log.old")); err != nil {
@@ -34,7 +34,7 @@ func TestTheLastTenMegabytesAreKept(t *testing.T) {
 			at := now.Add(-time.Duration(n/700%2) * time.Minute)
 			lines = append(lines, hostapi.Line{Number: n, Time: at, Text: fmt.Sprintf("%*d", lineBytes, n)})
 		}
-		if err := b.logs.Add("shop", "busy", lines, now); err != nil {
+		if err := b.logs.Add("shop", "busy", "pc", lines, now); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -62,7 +62,7 @@ func TestANewVersionThatFailsGoesBack(t *testing.T) {
 		t.Errorf("the app is %+v", status)
 	}
 	lines := call[apitypes.AppLines](b, "GET", "/v1/apps/shop/logs?place="+status.Failed.Place, nil, 200)
-	if len(lines.Items) != 1 || !strings.Contains(lines.Items[0].Text, "no such database") {
+	if len(lines.Items) != 1 || !strings.Contains(lines.Items[0].Text, "no such database") || lines.Items[0].Host == "" {
 		t.Errorf("the failed copy has written %+v", lines)
 	}
 	put(bad.Digest, 3) // once more, on purpose

@@ -20,6 +20,7 @@ type AppLines struct {
 // AppLine is a line that an app has written.
 type AppLine struct {
 	Place  string    `json:"place" doc:"Id of the replica that wrote it"`
+	Host   string    `json:"host,omitempty" doc:"Name of the replica's host, if it was recorded. Only for staff"`
 	Time   time.Time `json:"time"`
 	Text   string    `json:"text"`
 	Number uint64    `json:"number,omitempty" doc:"Grows from line to line of a replica"`

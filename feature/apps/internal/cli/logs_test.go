@@ -51,7 +51,7 @@ func TestFollowingPrintsEachLineOnce(t *testing.T) {
 	now := time.Now()
 	write := func(place string, second int, text string) {
 		line := hostapi.Line{Number: uint64(second), Time: now.Add(time.Duration(second-10) * time.Second), Text: text}
-		if err := logs.Add("shop", place, []hostapi.Line{line}, now); err != nil {
+		if err := logs.Add("shop", place, "pc", []hostapi.Line{line}, now); err != nil {
 			t.Fatal(err)
 		}
 	}

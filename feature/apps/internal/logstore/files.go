@@ -81,13 +81,20 @@ func expendableLogs(all []filestore.File) (old []filestore.File) {
 	return old
 }
 
+// storedLine is a line in a file. To save room, only the first line of each write has the host. A write never spans two files.
+type storedLine struct {
+	hostapi.Line
+	Host string `json:"host,omitempty"`
+}
+
 // readLines returns what a file has. A line that was cut off by a full disk or a crash is left out.
-func readLines(dir *filestore.Dir, name string) (lines []hostapi.Line) {
+func readLines(dir *filestore.Dir, name string) (lines []storedLine) {
 	data, _ := dir.Read(name) // what can't be read has no lines
+	host := ""
 	for text := range bytes.Lines(data) {
-		var line hostapi.Line
+		line := storedLine{Host: host}
 		if json.Unmarshal(text, &line) == nil {
-			lines = append(lines, line)
+			lines, host = append(lines, line), line.Host
 		}
 	}
 	return lines

@@ -31,6 +31,7 @@ const (
 // Line is a line of an app's output on this node.
 type Line struct {
 	Place string `json:"place"`
+	Host  string `json:"host,omitempty"` // its name when the line came; empty in the files of release 0.11.0
 	hostapi.Line
 }
 
@@ -89,8 +90,8 @@ func (l *Store) of(app string) *filestore.Dir {
 	return filestore.NewDir(filepath.Join(l.dir, app), filestore.Limits{Bytes: keepLogBytes + maxLogFile, Expendable: expendableLogs})
 }
 
-// Add stores the lines of a place that this node does not have yet.
-func (l *Store) Add(app, place string, lines []hostapi.Line, now time.Time) error {
+// Add stores the lines of a place that this node does not have yet. host is the name of the place's host.
+func (l *Store) Add(app, place, host string, lines []hostapi.Line, now time.Time) error {
 	if len(lines) == 0 {
 		return nil
 	}
@@ -99,7 +100,7 @@ func (l *Store) Add(app, place string, lines []hostapi.Line, now time.Time) erro
 	dir := l.of(app)
 	if _, read := l.last[place]; !read {
 		for _, known := range readLines(dir, currentLog(place)) {
-			l.last[place] = known
+			l.last[place] = known.Line
 		}
 	}
 	var text bytes.Buffer
@@ -116,9 +117,10 @@ func (l *Store) Add(app, place string, lines []hostapi.Line, now time.Time) erro
 			line.Time = last.Time
 		}
 		last = line
-		if err := encode.Encode(line); err != nil {
+		if err := encode.Encode(storedLine{Line: line, Host: host}); err != nil {
 			return err
 		}
+		host = ""
 	}
 	if text.Len() == 0 {
 		return nil
@@ -145,7 +147,7 @@ func (l *Store) Answer(_ context.Context, q Query) *[]Line {
 			continue
 		}
 		for _, entry := range readLines(dir, file.Name) {
-			if candidate := (Line{file.place, entry}); q.Matches(candidate) {
+			if candidate := (Line{Place: file.place, Host: entry.Host, Line: entry.Line}); q.Matches(candidate) {
 				all = append(all, candidate)
 				found[file.place]++
 			}

@@ -13,7 +13,7 @@ func TestLinesOutliveTheirHost(t *testing.T) {
 	now := time.Now().Truncate(time.Second)
 	add := func(l *Store, place string, first, last uint64) {
 		t.Helper()
-		if err := l.Add("shop", place, linesFrom(first, last, now), now); err != nil {
+		if err := l.Add("shop", place, "host of "+place, linesFrom(first, last, now), now); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -23,6 +23,11 @@ func TestLinesOutliveTheirHost(t *testing.T) {
 	all := *store.Answer(context.Background(), Query{App: "shop", Limit: 100})
 	if len(all) != 7 || all[0].Place != "p1" || all[0].Number != 1 || all[6].Place != "p2" {
 		t.Errorf("the lines are %+v", all)
+	}
+	for _, line := range all {
+		if line.Host != "host of "+line.Place {
+			t.Errorf("the line %+v has the wrong host", line)
+		}
 	}
 	if last := *store.Answer(context.Background(), Query{App: "shop", Limit: 1}); len(last) != 1 || last[0].Number != 2 {
 		t.Errorf("the last line is %+v", last)

@@ -178,6 +178,7 @@ export interface components {
             user?: string;
         };
         AppLine: {
+            host?: string;
             number?: number;
             place: string;
             text: string;

@@ -38,7 +38,7 @@
   });
   const lines = $derived(rowsWith(search, live.value ?? [], (l) => [hostOf(l), l.text]).slice(-page));
   const hosts = $derived(new Map(app.places.map((p) => [p.id, p.host_name || p.host])));
-  const hostOf = (l: AppLine) => visible(hosts.get(l.place) ?? l.place, 24);
+  const hostOf = (l: AppLine) => visible(hosts.get(l.place) ?? l.host ?? l.place, 24);
   /** Keeps tabs, which indent stack traces. */
   const shown = (text: string) => text.split('\t').map((part) => visible(part, 2000)).join('\t');
 
