@@ -175,6 +175,7 @@ func (b *tab) linksTasksAndVolume(t *testing.T, l *rig.Rig, axeSource string) {
 	b.click("Connect")
 	b.until("all three are shown", says("[data-links]", "pending")+" && "+says("[data-tasks]", "exit code 0")+" && "+
 		says("[data-volume]", "/data, 16 MiB"))
+	b.until("an app with a volume can't be scaled", button("Entry hosts")+" && !"+button("Scale"))
 	b.axe(axeSource, "an app with a link, a task and a volume")
 	b.fitsPhone("an app with links")
 	b.click("Disconnect")

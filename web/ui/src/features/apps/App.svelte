@@ -58,7 +58,7 @@
         <Do onclick={() => (act = 'edit')}><Icon name="edit" />{t().common.edit}</Do>
         <Do onclick={() => (act = 'variables')}><Icon name="access" />{texts.variables}</Do>
         <Do onclick={() => (act = 'files')}><Icon name="audit" />{texts.files}</Do>
-        <Do onclick={() => { appHosts = a.backs; entryHosts = a.fronts; act = 'scale'; }}><Icon name="nodes" />{texts.scale}</Do>
+        <Do onclick={() => { appHosts = a.backs; entryHosts = a.fronts; act = 'scale'; }}><Icon name="nodes" />{a.volume ? texts.entryHosts : texts.scale}</Do>
         {#if a.domains?.length}<Do onclick={() => { domain = ''; act = 'domain'; }}><Icon name="plus" />{texts.addDomain}</Do>{/if}
         <Do onclick={() => (act = 'restart')}><Icon name="pulse" />{texts.restart}</Do>
         <Do onclick={() => (act = 'delete')}><Icon name="trash" />{t().common.delete}</Do>
@@ -126,9 +126,12 @@
     {:else if act === 'variables'}<Variables app={a} onclose={() => (act = '')} />
     {:else if act === 'files'}<Files app={a} onclose={() => (act = '')} />
     {:else if act === 'scale'}
-      <Ask title={texts.scale} word={texts.scale} scope="operator" run={(key) => send('PUT', path('apps', a.name), { backs: appHosts ?? a.backs, fronts: entryHosts ?? a.fronts }, { key })} onclose={() => (act = '')}>
-        <p>{texts.scaleMore}</p>
-        <div class="field"><label for="s-backs">{texts.copies}</label><input id="s-backs" type="number" min="1" bind:value={appHosts} /></div>
+      <Ask title={a.volume ? texts.entryHosts : texts.scale} word={a.volume ? t().common.save : texts.scale} scope="operator" run={(key) => send('PUT', path('apps', a.name), { backs: appHosts ?? a.backs, fronts: entryHosts ?? a.fronts }, { key })} onclose={() => (act = '')}>
+        {#if a.volume}<p>{volumeTexts().oneReplica}</p>
+        {:else}
+          <p>{texts.scaleMore}</p>
+          <div class="field"><label for="s-backs">{texts.copies}</label><input id="s-backs" type="number" min="1" bind:value={appHosts} /></div>
+        {/if}
         <div class="field"><label for="s-fronts">{texts.entryHosts}</label><input id="s-fronts" type="number" min="1" bind:value={entryHosts} /></div>
       </Ask>
     {:else if act === 'domain'}

@@ -14,6 +14,7 @@ const en = {
   },
   notCompared: 'The image could not be compared with the volume, which may hide changed files.',
   andMore: (n: number) => `and ${n} more`,
+  oneReplica: 'An app with a volume has one replica. Visitors can reach it through several entry hosts.',
   noVolume: 'None. What the app writes is lost with each update, and when its app host leaves.',
   foldersHint: 'What the app writes elsewhere is lost with each update. Some images, such as Redis and Valkey, declare no folder.',
   takesOver: (folders: string, size: string) =>
@@ -48,6 +49,7 @@ const ru: typeof en = {
   },
   notCompared: 'Не удалось сравнить образ с томом: том может скрывать изменённые файлы.',
   andMore: (n) => `и ещё ${n}`,
+  oneReplica: 'У приложения с томом одна реплика. Посетители могут попадать к ней через несколько входных хостов.',
   noVolume: 'Нет. Всё, что запишет приложение, пропадёт при обновлении или уходе хоста.',
   foldersHint: 'Всё, что записано в другие папки, пропадёт при обновлении. Некоторые образы, например Redis и Valkey, папок не объявляют.',
   takesOver: (folders, size) =>
