@@ -78,8 +78,10 @@ func (s *service) rollBack(ctx context.Context, f api.Fleet, in *rollbackInput) 
 }
 
 func versionsOf(releases []*state.Release) (all []apitypes.AppVersion) {
-	for _, r := range releases {
-		all = append(all, apitypes.AppVersion{Version: r.Version, Image: r.Image.Digest, ImageSource: r.ImageSource, Since: r.At})
+	for i, r := range releases {
+		all = append(all, apitypes.AppVersion{
+			Version: r.Version, Image: r.Image.Digest, ImageSource: r.ImageSource, Since: r.At, Changes: r.Changes(releases[i+1:]),
+		})
 	}
 	return all
 }

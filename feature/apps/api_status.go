@@ -87,7 +87,8 @@ func (s *service) status(p *live.Snapshot, a *state.App, leader leaderAnswer) ap
 		Worker: a.Worker, Command: a.Command, Volume: volumeStatus(p, a), StopTimeout: a.StopTimeout, OwnHosts: a.OwnHosts,
 		Args: a.Args, VolumeFolders: a.Folders, Files: a.FilePaths(),
 	}
-	out.ImageSource = a.ImageSource
+	present := a.Release(p.Now)
+	out.ImageSource, out.Changes = a.ImageSource, present.Changes(p.Earlier(a))
 	if place := p.Places[p.VolumeOf(a).Place]; a.Hidden != nil && (place == nil || place.Merge == nil) {
 		out.Warnings = []apitypes.AppWarning{hiddenWarning(a.Hidden)}
 	}

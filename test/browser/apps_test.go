@@ -78,6 +78,9 @@ func TestSlowAnAppOnThePage(t *testing.T) {
 	b.until("a variable is changed without an upload, and the log ends with the newest line",
 		`(text => text.indexOf('good night') > text.indexOf('good day'))(document.querySelector('main pre').innerText) && `+
 			runsAlone("Version 3"))
+	b.until("the versions say what has changed, and the log names the hosts of ended replicas",
+		says("[data-versions] li", "Changed: variables")+
+			` && [...document.querySelectorAll('main pre .muted')].every(e => !/ p\w+$/.test(e.innerText))`)
 	b.write("[data-log] input", "NIGHT")
 	b.until("the log is searched", says("main pre", "good night")+" && !"+says("main pre", "good day"))
 	b.click("Roll back to version 2")

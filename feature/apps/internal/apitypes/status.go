@@ -57,6 +57,8 @@ type AppStatus struct {
 
 	Warnings []AppWarning `json:"warnings,omitempty" doc:"Except for files_hidden, they are only in the response to the change that causes them"`
 
+	Changes []string `json:"changes,omitempty" enum:"image,variables,files,command,port,limits,health,other" doc:"How this version differs from the first of earlier_versions"`
+
 	OwnHosts    bool `json:"own_hosts,omitempty" doc:"It is kept to the hoster's own hosts"`
 	StopTimeout int  `json:"stop_timeout,omitempty" doc:"Seconds that a replica has to end; missing for the default of 30"`
 }
@@ -67,6 +69,8 @@ type AppVersion struct {
 	Image       string    `json:"image"`
 	ImageSource string    `json:"image_source,omitempty"`
 	Since       time.Time `json:"since,omitzero"`
+
+	Changes []string `json:"changes,omitempty" enum:"image,variables,files,command,port,limits,health,other" doc:"How it differs from the next earlier version; missing if none is kept. other: it was restarted, or its volume was changed"`
 }
 
 // VersionList returns the numbers of versions for people, as in "8, 7, 5".

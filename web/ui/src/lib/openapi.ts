@@ -282,6 +282,7 @@ export interface components {
             addresses: string[];
             args?: string[] | null;
             backs: number;
+            changes?: ("image" | "variables" | "files" | "command" | "port" | "limits" | "health" | "other")[] | null;
             command?: string[] | null;
             domains?: components["schemas"]["AppDomain"][] | null;
             earlier_versions?: components["schemas"]["AppVersion"][] | null;
@@ -338,6 +339,7 @@ export interface components {
             sent: number;
         };
         AppVersion: {
+            changes?: ("image" | "variables" | "files" | "command" | "port" | "limits" | "health" | "other")[] | null;
             image: string;
             image_source?: string;
             since?: string;
@@ -4029,7 +4031,9 @@ export const appPlaceRoleValues: ReadonlyArray<FlattenedDeepRequired<components>
 export const appPlaceStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppPlace"]["state"]> = ["waiting", "starting", "fetching", "running", "failed", "paused", "blocked", "silent", "ending"];
 export const appRequestImage_filesValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppRequest"]["image_files"]> = ["copy", "keep"];
 export const appRollbackImage_filesValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppRollback"]["image_files"]> = ["copy", "keep"];
+export const appStatusChangesValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppStatus"]["changes"]> = ["image", "variables", "files", "command", "port", "limits", "health", "other"];
 export const appStatusStateValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppStatus"]["state"]> = ["starting", "running", "failed", "down", "blocked"];
+export const appVersionChangesValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppVersion"]["changes"]> = ["image", "variables", "files", "command", "port", "limits", "health", "other"];
 export const appVolumeImage_filesValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppVolume"]["image_files"]> = ["copy", "keep"];
 export const appWarningCodeValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["AppWarning"]["code"]> = ["files_lost", "folder_not_kept", "files_hidden", "files_remain", "volume_reused", "volume_grows"];
 export const assignmentKindValues: ReadonlyArray<FlattenedDeepRequired<components>["schemas"]["Assignment"]["kind"]> = ["guessing", "mail", "scan", "flood", "phishing", "malware", "copyright", "child_abuse", "other"];

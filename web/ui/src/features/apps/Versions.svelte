@@ -6,10 +6,11 @@
   import Time from '../../components/common/Time.svelte';
   import { path, send } from '../../lib/api';
   import { own } from '../../lib/i18n.svelte';
-  import type { AppRequest, AppStatus } from '../../lib/types';
+  import type { AppRequest, AppStatus, AppVersion } from '../../lib/types';
   import { en } from './en';
   import ImageFiles from './ImageFiles.svelte';
   import { dialogTexts } from './texts';
+  import { versionTexts } from './versionTexts';
   import { rememberWarnings } from './warnings.svelte';
   let { app }: { app: AppStatus } = $props();
   const texts = $derived(own(en));
@@ -21,18 +22,27 @@
   }
 </script>
 
+{#snippet summary({ changes, image, image_source }: Pick<AppVersion, 'changes' | 'image' | 'image_source'>)}
+  {@const x = versionTexts()}
+  {@const names = changes?.flatMap((change) => (change === 'other' ? [] : x.changes[change]))}
+  <span class="grow small">
+    {#if names}{names.length ? x.changed(names.join(', ')) : x.other}{/if}
+    {#if !changes || changes.includes('image')}<span class="mono muted"><Name text={image_source ?? image} max={image_source ? 50 : 26} /></span>{/if}
+  </span>
+{/snippet}
+
 <section class="panel" data-versions>
   <header><h2>{texts.versions}</h2></header>
   <ul>
     <li class="row">
       <strong>{texts.version} {app.version}</strong>
-      <span class="grow mono small"><Name text={app.image} max={26} /></span>
+      {@render summary(app)}
       <span class="badge accent">{texts.present}</span>
     </li>
     {#each app.earlier_versions ?? [] as v (v.version)}
       <li class="row">
         <span>{texts.version} {v.version}</span>
-        <span class="grow mono small"><Name text={v.image} max={26} /></span>
+        {@render summary(v)}
         {#if v.since}<Time at={v.since} />{/if}
         <Do look="small" label={texts.backTo(v.version)} onclick={() => (wanted = v.version)}>{texts.rollback}</Do>
       </li>
