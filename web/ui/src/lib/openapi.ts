@@ -827,6 +827,7 @@ export interface components {
             end_reason?: "quiet" | "expected" | "threshold" | "port_closed" | "vm_stopped" | "vm_gone" | "period_over" | "quota_reset" | "quota_changed" | "quota_used" | "closed" | "unconfirmed";
             ended?: string;
             expected?: components["schemas"]["ExpectedTraffic"];
+            flood?: string;
             id: string;
             /** @enum {string} */
             kind: "reflection" | "syn_flood" | "fragments" | "icmp_flood" | "udp_flood" | "flood_in" | "volume_in" | "spread_in" | "mail" | "guessing" | "reflection_out" | "syn_flood_out" | "scan" | "fragments_out" | "icmp_flood_out" | "udp_flood_out" | "flood_out" | "volume_out" | "traffic_day" | "traffic_month" | "quota_near" | "quota_used" | "report_guessing" | "report_mail" | "report_scan" | "report_flood" | "report_phishing" | "report_malware" | "report_copyright" | "report_child_abuse" | "report_other";
@@ -837,6 +838,7 @@ export interface components {
             peak: number;
             sustained?: number;
             vm: string;
+            vms?: number;
         };
         Checklist: {
             advice: components["schemas"]["SetupAdvice"][];
@@ -998,6 +1000,7 @@ export interface components {
             end_reason?: "quiet" | "expected" | "threshold" | "port_closed" | "vm_stopped" | "vm_gone" | "period_over" | "quota_reset" | "quota_changed" | "quota_used" | "closed" | "unconfirmed";
             ended?: string;
             expected?: components["schemas"]["ExpectedTraffic"];
+            flood?: string;
             gate_effect?: components["schemas"]["GateEffect"];
             gated?: boolean;
             id: string;
@@ -1017,7 +1020,9 @@ export interface components {
             restriction?: components["schemas"]["Restriction"];
             seen?: components["schemas"]["Seen"];
             sustained?: number;
+            victims?: components["schemas"]["Victim"][];
             vm: string;
+            vms?: number;
         };
         Details: {
             allvms?: components["schemas"]["BlocksOnAll"];
@@ -1916,6 +1921,7 @@ export interface components {
             end_reason?: "quiet" | "expected" | "threshold" | "port_closed" | "vm_stopped" | "vm_gone" | "period_over" | "quota_reset" | "quota_changed" | "quota_used" | "closed" | "unconfirmed";
             ended?: string;
             expected?: components["schemas"]["ExpectedTraffic"];
+            flood?: string;
             gate_effect?: components["schemas"]["GateEffect"];
             gated?: boolean;
             id: string;
@@ -1931,6 +1937,7 @@ export interface components {
             restriction?: components["schemas"]["Restriction"];
             sustained?: number;
             vm: string;
+            vms?: number;
         };
         ListedAnswer: {
             account?: string;
@@ -1938,13 +1945,17 @@ export interface components {
             blocks?: string[];
             by?: string;
             deadline?: string;
+            gate_limit?: number;
+            gated?: number;
             goes_on: boolean;
+            handled?: string;
             in_force?: components["schemas"]["StepInForce"][];
             incident: string;
             kind: string;
             lasts?: string;
             max_vms?: number;
             name: string;
+            network?: string;
             on_trial?: boolean;
             owner?: string;
             plan?: string;
@@ -1965,6 +1976,8 @@ export interface components {
             trials?: string[];
             until?: string;
             vm: string;
+            vms?: number;
+            waiting?: number;
             why?: string;
         };
         ListedHost: {
@@ -3867,6 +3880,12 @@ export interface components {
             macs: string[];
             why: string;
         };
+        Victim: {
+            gated?: boolean;
+            name?: string;
+            node?: string;
+            vm: string;
+        };
         VmBilling: {
             services: components["schemas"]["VmService"][];
         };
@@ -4623,6 +4642,7 @@ export type VMPatchRequest = components["schemas"]["VMPatchRequest"];
 export type VMRequest = components["schemas"]["VMRequest"];
 export type VMRoutes = components["schemas"]["VMRoutes"];
 export type VMUnlinked = components["schemas"]["VMUnlinked"];
+export type Victim = components["schemas"]["Victim"];
 export type VmBilling = components["schemas"]["VmBilling"];
 export type VmQuotas = components["schemas"]["VmQuotas"];
 export type VmService = components["schemas"]["VmService"];

@@ -1,0 +1,1 @@
+import{a as o,aA as r,o as s}from"./index-D-anfKe-.js";import{v as u}from"./rowCells-DsKwkf2f.js";import{S as f,P as i}from"./searched.svelte-BBWwGwol.js";import"./words-B-Wrc2P1.js";function d(a,e){o(e,!0);const t=new f(e.found,u);r(()=>void t.follow(e.query)),r(()=>(e.use(t),()=>e.use())),i(a,{get list(){return t}}),s()}export{d as default};

@@ -1,0 +1,1 @@
+const a={nav:"Жалобы"};export{a as default};

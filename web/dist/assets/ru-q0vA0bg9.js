@@ -1,1 +1,0 @@
-const e={nav:"Жалобы",fields:{keep_days:"Дни"}};export{e as default};

@@ -1,1 +1,0 @@
-import{v as o,E as u}from"./index-Cf0yvRuL.js";function g({at:n,duration:e}){return e?{duration:e}:n?{until:n}:{}}async function w(n,e,t,i){const{changed:a,subject:s,vm_name:r="",remaining:c}=await o(n,e,t,i);u.showOutcome({blocks:a,subject:{target:s,vm_name:r},remaining:c?.map(m=>m.id)})}export{g as e,w};

@@ -1,0 +1,1 @@
+import{O as m,u as o}from"./index-D-anfKe-.js";function g({at:n,duration:e}){return e?{duration:e}:n?{until:n}:{}}async function w(n,e,t,i){const{changed:a,subject:s,vm_name:r="",remaining:c}=await m(n,e,t,i);o.showOutcome({blocks:a,subject:{target:s,vm_name:r},remaining:c?.map(u=>u.id)})}export{g as e,w};
