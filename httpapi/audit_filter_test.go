@@ -55,7 +55,7 @@ func TestTheListAndTheExportOfTheAuditHaveTheSameFilters(t *testing.T) {
 			"action=block&terms=192.0.2.7":              "b1",
 			"action=block&terms=nn":                     "",
 			"action=block&terms=reason":                 "",
-			"terms=x-y%09action=user.put:role%0Aviewer": "ann:role ann:role",
+			"terms=x-y%09action=user.put:role%0Aviewer": "ann:role ann:role", //nolint:dupword // two records
 			"terms=x-y%09action=user.put%2Bnew":         "ann:created",
 			"terms=x-y%09%22logins%22:":                 "-",
 			"origin=people&outcome=refused":             "-",

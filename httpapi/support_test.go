@@ -26,7 +26,7 @@ func newSupportDesk(t *testing.T) supportDesk {
 	d := supportDesk{helpDesk: newHelpDesk(t)}
 	d.token = tokenWith(d.f, fsm.ScopeSupport)
 	d.f.Apply(fsm.TouchToken{Name: string(fsm.ScopeSupport)}) // or its first request would propose that in the background
-	ids := []string{"UNPAID", "b1"} // on the account alice, which has the VMs web and mail
+	ids := []string{"UNPAID", "b1"}                           // on the account alice, which has the VMs web and mail
 	add := func(name, token, body string) {
 		ids = append(ids, name, decode[wire.Block](t, d.post(token, "", body), http.StatusCreated).ID)
 	}

@@ -3,6 +3,7 @@ package response
 import (
 	"fmt"
 	"net/http"
+	"strconv"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -99,7 +100,7 @@ func TestWhichVMsOfANetworkAreLeftOut(t *testing.T) {
 		f.start("net")
 		want(t, "started", f.gates(),
 			"acting 3 left out: a0 (it is protected), a1 (its own policy quiet applies), a2 (it has a gate already), and 1 more")
-		want(t, "the rate of its own policy", fmt.Sprint(f.gateOn("a4").GateRate()), "5000")
+		want(t, "the rate of its own policy", strconv.FormatUint(f.gateOn("a4").GateRate(), 10), "5000")
 		f.Apply(fsm.EndExemption{ID: grace.Exemption.ID})
 		want(t, "after the exemption", f.blocks("a3"), "gate active 10m")
 		f.call("staff", http.MethodPost, "/v1/answers/net/decline", "", nil)
@@ -129,7 +130,7 @@ func TestLimitsCountTheVMsOfANetwork(t *testing.T) {
 		before := len(f.Proposals())
 		f.call("root", http.MethodPost, "/v1/answers/net/start", "", nil)
 		want(t, "an admin", f.gates(), "acting 700")
-		want(t, "writes", fmt.Sprint(len(f.Proposals())-before), "3")
+		want(t, "writes", strconv.Itoa(len(f.Proposals())-before), "3")
 		f.policy("p", fmt.Sprintf(policy, 8, `,"rate":{"packets_per_second":300}`))
 		want(t, "the rate was edited", fmt.Sprint(f.gates(), " ", f.gateOn("a699").GateRate()), "acting 700 300")
 	})

@@ -3,6 +3,7 @@ package sense
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -129,11 +130,11 @@ func TestGatesNeitherHideNorInflateASmallFlood(t *testing.T) {
 		d.discarded["vm-1"] = c.drops
 		second := count.Counts{In: c.in, Out: count.Direction{Packets: 5, UDP: 5}}
 		d.look(time.Now(), true, map[string]detect.Moment{"vm-1": {Whole: true, Second: second}})
-		got := ""
+		var floods []string
 		for _, f := range d.small {
-			got += fmt.Sprintf("%s %.0f", f.kind, f.percent)
+			floods = append(floods, fmt.Sprintf("%s %.0f", f.kind, f.percent))
 		}
-		if got != c.want {
+		if got := strings.Join(floods, ", "); got != c.want {
 			t.Errorf("%s: the small floods are %q, want %q", name, got, c.want)
 		}
 	}

@@ -2,7 +2,6 @@ package sense
 
 import (
 	"cmp"
-	"fmt"
 	"net/netip"
 	"slices"
 
@@ -92,7 +91,7 @@ func (d *Detailed) describeVictims(line func(what, format string, args ...any)) 
 	line("VMs", "%d: %s", len(names), list)
 	advice := ""
 	if d.Ended == nil && !d.Gated {
-		advice = fmt.Sprintf("; to protect them, run: palisade response start %s", d.ID)
+		advice = "; to protect them, run: palisade response start " + d.ID
 	}
 	line("with a gate", "%d of them%s", gated, advice)
 }

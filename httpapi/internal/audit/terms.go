@@ -42,7 +42,7 @@ func parseTerms(ctx context.Context, v *fsm.View, lines string) (terms []term, e
 			continue
 		}
 		t := term{words: spellings(typed), ids: idsFoundBy(ctx, v, typed)}
-		if strings.HasPrefix(actors.RootName, typed) {
+		if strings.HasPrefix(actors.RootName, typed) { //nolint:gocritic // the user may have typed only the beginning
 			t.texts = append(t.texts, []byte(byRoot))
 		}
 		for alternative := range strings.FieldsFuncSeq(alternatives, func(r rune) bool { return r == '\t' }) {
