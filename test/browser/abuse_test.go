@@ -174,6 +174,8 @@ func (d *abuseDesk) guess(guest string) (arrived func() int, stop func()) {
 
 // TestSlowFromAReportToAQuietVM follows a true report from the mailbox to the end of its case, in which no member of the staff takes part.
 // A forged report, and one from before a VM was sold, restrict nobody and are told to nobody.
+//
+//test:long it waits for a whole case, and other tests have its single steps
 func TestSlowFromAReportToAQuietVM(t *testing.T) {
 	d := &abuseDesk{t: t, Rig: own(t, fleet.Options{Nodes: 1, GuestsPerNode: 3,
 		Config: "[sense]\ncounters = \"tc\"\n[notify]\nallow = [\"10.90.0.0/16\"]\n[customer]\nlisten = \"127.0.0.1:8443\"\n"})}

@@ -41,6 +41,7 @@ func TestTheManualHasTheTable(t *testing.T) {
 	}
 }
 
+//test:long it tries each kind of network in turn
 func TestSlowNetworksWithoutVLANs(t *testing.T) {
 	t.Parallel()
 	tryKinds(t, newSite(t, ""), false)
