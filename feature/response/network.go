@@ -59,8 +59,8 @@ func (b bitset) with(n int) bitset {
 	return b
 }
 
-// gateVictims gives a gate to each VM of an attack on a network that has had none from this response. renew is when the gates must be
-// extended.
+// gateVictims adds a gate for each VM of the attacked network, unless this response has already given that VM one. renew is the time at
+// which the gates must be extended.
 func (s *situation) gateVictims(renew time.Time) decision {
 	view, a := s.view(), *s.response
 	handled, room := bitset(slices.Clone(a.Handled)), s.roomFor(&a)

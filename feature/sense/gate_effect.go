@@ -20,8 +20,8 @@ const (
 	gatePaused  = "paused"
 )
 
-// GateEffect says what has become of an attack on a VM with a gate in the last second. A gate that is in force can still pass the whole
-// flood, for example if that comes from protected addresses.
+// GateEffect says how much of an attack a gate has dropped and passed in the last second. An active gate can still pass the whole flood,
+// for example if the flood comes from protected addresses.
 type GateEffect struct {
 	State   string  `json:"state" enum:"holds,partial,idle,paused" doc:"holds: less than the threshold, or at most a tenth of the flood, reaches the VM. partial: more does. idle: nothing is dropped. paused: there is no flood at the moment"`
 	Dropped float64 `json:"dropped" doc:"By the gate and the VM's other blocks, in the unit of the peak"`

@@ -4,7 +4,8 @@ import (
 	"github.com/palisade/palisade/feature/sense/internal/detect"
 )
 
-// leastOfSample is the part of what a gate admits that must be of a kind, for the gate's drops to count as that kind.
+// leastOfSample is a minimum share of the packets that a gate admits. The gate's drops count as a kind of flood only if at least this
+// share is of that kind.
 const leastOfSample = 0.25
 
 // gatedSmall returns how much of a small flood a VM's gate has dropped, in the unit of a rule. Without it, gates against an attack on a

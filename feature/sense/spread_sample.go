@@ -29,7 +29,7 @@ type sampleRequest struct {
 // askSample asks a node what the packets of an attack on a network show. A capture takes seconds, so the first question only starts it.
 const askSample fsm.Question[sampleRequest, Seen] = "spread_sample"
 
-// sample is a capture that the leader has asked for.
+// sample is a packet capture that finds the sources of an attack on a network. A node runs it at the leader's request.
 type sample struct {
 	asked time.Time
 	seen  *Seen // nil while it runs

@@ -22,7 +22,7 @@ import (
 const (
 	// auditScan limits how many records are examined for one page. If few of them match, the page is short and its cursor continues.
 	auditScan = 50_000
-	// skipsPerScan is how many records that FilterInput.skips count as one in auditScan. They are not decoded.
+	// Skipped records are not decoded, so skipsPerScan of them count as one record towards the limit auditScan.
 	skipsPerScan = 10
 	// auditWindow is how many records are read at once when listing backwards.
 	auditWindow       = 5_000

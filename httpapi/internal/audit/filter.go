@@ -39,7 +39,7 @@ type FilterInput struct {
 	Ban bans.Filter `query:"ban" enum:"true,false" doc:"true: only bans; false: everything else"`
 }
 
-// skips applies the parameters origin and ban, which need no decoding.
+// skips reports whether the parameters origin and ban exclude a line of the audit log. It does not decode the line.
 func (in *FilterInput) skips(line []byte) bool {
 	if in.Origin != "" && isByPeople(line) != (in.Origin == "people") {
 		return true
@@ -84,7 +84,8 @@ func newFilter(ctx context.Context, v *fsm.View, in *FilterInput) (filter, error
 	return f, err
 }
 
-// read reports whether the filter selects a line. Of other lines, r may have only the number. The caller calls skips.
+// read decodes a line of the audit log, and reports whether it matches the filter. If it does not match, r may contain only the
+// record's number. The parameters origin and ban are not checked here; the caller checks them with skips.
 func (f *filter) read(line []byte) (r wire.AuditRecord, match bool, err error) {
 	if !f.mayMatch(line) {
 		before, err := fsm.AuditFrom(line)

@@ -144,7 +144,7 @@ func hasWord(text, word []byte) bool {
 	}
 }
 
-// joins reports whether two characters belong to one word or one number.
+// joins reports whether two adjacent characters are both letters or both digits, so that no word boundary lies between them.
 func joins(a, b byte) bool { return isDigit(a) && isDigit(b) || isLetter(a) && isLetter(b) }
 
 func isDigit(c byte) bool { return '0' <= c && c <= '9' }

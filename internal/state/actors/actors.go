@@ -46,7 +46,8 @@ func ResolveCaller(view *fsm.View, name string) (string, error) {
 	return resolve(name, func(actor string) bool { return actor == Root || syncstate.ScopeOf(view, actor) != "" })
 }
 
-// ResolveSystem is ResolveCaller for a billing system. That is a token, or whoever else has run a sync.
+// ResolveSystem returns the actor of the billing system that a typed name refers to. A billing system is a token, or any other caller
+// that has run a sync.
 func ResolveSystem(view *fsm.View, name string) (string, error) {
 	return resolve(name, func(actor string) bool {
 		for run := range syncstate.Runs(view) {

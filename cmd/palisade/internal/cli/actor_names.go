@@ -9,7 +9,8 @@ import (
 	"github.com/palisade/palisade/internal/util/console"
 )
 
-// NameActors is Cell for an actor, or for a message that may name some. On a terminal, unix:0 becomes root; programs get it unchanged.
+// NameActors formats an actor, or a message that may name actors, for a table cell. On a terminal it writes unix:0 as root.
+// Piped output keeps unix:0.
 func NameActors(t console.Terminal, message string) string {
 	if language.Interactive(t) {
 		message = actors.InText(message)

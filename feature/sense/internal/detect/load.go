@@ -86,7 +86,8 @@ func (u *UsualLoad) Skip() {
 	*u = UsualLoad{Peak: u.Peak, Steps: u.Steps, recent: u.recent, earlier: u.earlier}
 }
 
-// Rewind is Skip for an attack that is detected late: it also forgets by how much the load has risen in up to a minute before.
+// Rewind skips this step, and also undoes any rise of the usual load in about the last minute. Call it for an attack that was detected
+// late, whose first packets have already been learned as usual.
 func (u *UsualLoad) Rewind() {
 	u.Peak.combine(u.earlier, func(a, b float64) float64 { return min(a, b) })
 	u.recent = u.Peak

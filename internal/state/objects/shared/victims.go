@@ -28,7 +28,7 @@ var VictimPages = objects.Declare(objects.Spec[VictimPage]{Name: "victims"})
 
 func victimPageID(incidentID string, n int) string { return incidentID + "." + strconv.Itoa(n) }
 
-// IncidentOfPage returns the id of the incident to which one of VictimPages belongs.
+// IncidentOfPage returns the incident id that is part of the id of a VictimPage.
 func IncidentOfPage(pageID string) string {
 	id, _, _ := strings.Cut(pageID, ".")
 	return id

@@ -1,4 +1,4 @@
-// How a typed search is compared with the words that a table shows.
+// Matches the text of a search field against the words that a table shows.
 
 /** The texts of a row's cells. Those that the row does not have are empty. */
 export type Cells = (string | false | null | undefined)[];

@@ -1,5 +1,5 @@
 <script lang="ts" generics="T">
-  // Says that a search has compared only the beginning of a long list with the table's words, and offers to go on.
+  // Tells the user that only the first rows of a long list were searched, and offers to search the next ones.
   import { language, t } from '../../lib/i18n.svelte';
   import type { Searched } from '../../lib/searched.svelte';
   import { num } from '../../lib/text';

@@ -1,5 +1,5 @@
 <script lang="ts">
-  // Says since when traffic is counted, and why some may be missing.
+  // Shows when the counting of traffic began, and the reasons why a bill may lack some traffic.
   import Icon from '../../components/common/Icon.svelte';
   import Said from '../../components/common/Said.svelte';
   import { language, own } from '../../lib/i18n.svelte';

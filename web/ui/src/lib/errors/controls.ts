@@ -1,4 +1,4 @@
-// Finds the control of a form that an error of the API is about.
+// Maps the field named in an API error to the matching input of a form.
 
 /** An input, select or textarea, as errors see it. */
 export interface Control {
